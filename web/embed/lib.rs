@@ -25,6 +25,12 @@ struct Bundle;
 #[prefix = "manual/"]
 struct Manual;
 
+/// A page of the manual outside `docs/`. The folder has a link to it, because only folders can be embedded.
+#[derive(Embed)]
+#[folder = "embed/changelog/"]
+#[prefix = "manual/"]
+struct Changelog;
+
 /// One file of the bundle.
 #[derive(Debug, Clone)]
 pub struct Asset {
@@ -41,7 +47,9 @@ pub struct Asset {
 /// The file at `path` (without a leading slash, as in `assets/app.js` or `manual/rules.md`), if there is one.
 #[must_use]
 pub fn asset(path: &str) -> Option<Asset> {
-    let file = Bundle::get(path).or_else(|| Manual::get(path))?;
+    let file = Bundle::get(path)
+        .or_else(|| Manual::get(path))
+        .or_else(|| Changelog::get(path))?;
     Some(Asset {
         mime: media_type(&file),
         etag: entity_tag(&file),
@@ -52,7 +60,7 @@ pub fn asset(path: &str) -> Option<Asset> {
 
 /// Every path that [`asset`] knows.
 pub fn paths() -> impl Iterator<Item = Cow<'static, str>> {
-    Bundle::iter().chain(Manual::iter())
+    Bundle::iter().chain(Manual::iter()).chain(Changelog::iter())
 }
 
 fn media_type(file: &EmbeddedFile) -> String {
@@ -119,6 +127,12 @@ mod tests {
         let script = asset(&script).unwrap();
         assert!(script.immutable);
         assert_eq!(script.mime, "text/javascript; charset=utf-8");
+    }
+
+    #[test]
+    fn the_manual_has_the_changelog() {
+        let changelog = asset("manual/CHANGELOG.md").unwrap();
+        assert!(changelog.bytes.starts_with(b"# Changelog\n"));
     }
 
     #[test]

@@ -54,7 +54,7 @@ fn pages() -> Vec<(PathBuf, String)> {
     [
         manual(),
         pages_in("docs/reference"),
-        vec![read("ARCHITECTURE.md")],
+        vec![read("ARCHITECTURE.md"), read("CHANGELOG.md")],
     ]
     .concat()
 }
@@ -75,6 +75,14 @@ fn the_readme_and_each_page_are_short() {
 }
 
 #[test]
+fn the_changelog_begins_with_this_release() {
+    let (release, _) = env!("CARGO_PKG_VERSION").rsplit_once('.').unwrap();
+    let (_, changelog) = read("CHANGELOG.md");
+    let first = changelog.lines().find_map(|line| line.strip_prefix("## "));
+    assert_eq!(first, Some(release));
+}
+
+#[test]
 fn the_contents_list_every_page() {
     let (contents_path, contents) = read("docs/README.md");
     let listed: Vec<PathBuf> = links(&contents)
@@ -89,6 +97,7 @@ fn the_contents_list_every_page() {
     }
 }
 
+/// What a release has changed belongs in CHANGELOG.md.
 #[test]
 fn only_the_upgrade_page_names_releases() {
     // A figure such as "0.2 to 0.3 ms" has a unit.

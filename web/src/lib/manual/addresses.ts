@@ -3,6 +3,9 @@
 /** The page that lists all others. */
 export const CONTENTS = "README";
 
+/** The only page whose file is beside docs/, and not in it. */
+export const CHANGELOG = "CHANGELOG";
+
 /** The page of the manual for each route of the UI. The first route that fits applies. */
 export const PAGE_OF_ROUTE: Record<string, string> = {
   "/chat": "chat",

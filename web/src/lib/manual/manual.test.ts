@@ -24,6 +24,8 @@ test.each([
   ["reference/tools", "[a](../README.md)", '<a href="#/manual">a</a>'],
   ["reference/tools", "[a](#b)", '<a href="#/manual/reference/tools?heading=b">a</a>'],
   ["reference/tools", "![a](../images/b.svg)", '<img src="manual/images/b.svg" alt="a">'],
+  ["upgrade", "[a](../CHANGELOG.md#07)", '<a href="#/manual/CHANGELOG?heading=07">a</a>'],
+  ["CHANGELOG", "[a](docs/rules.md)", '<a href="#/manual/rules">a</a>'],
   ["rules", "[a](https://example.com/b.md)", '<a href="https://example.com/b.md" rel="noreferrer">a</a>'],
   ["rules", "[a](../deploy/b.md)", '<code title="deploy/b.md in the source code of Troupe">a</code>'],
   ["rules", "a<!-- b --> <NAME> `<!-- c -->`", "a &lt;NAME&gt; <code>&lt;!-- c --&gt;</code>"],
@@ -39,6 +41,7 @@ test("a code block has colours, and only a file name as its caption", () => {
 test("the contents name chapters and their pages", () => {
   const contents = "# Manual\n\n[a](a.md)\n\n## Look up\n\n- [Errors](reference/errors.md): see [b](b.md)\n";
   expect(chaptersOf(contents)).toEqual([{ heading: "Look up", pages: [{ page: "reference/errors", title: "Errors" }] }]);
+  expect(chaptersOf("## Look up\n- [Changelog](../CHANGELOG.md)")[0]?.pages).toEqual([{ page: "CHANGELOG", title: "Changelog" }]);
 });
 
 const PAGES = [

@@ -2,7 +2,7 @@
 import MarkdownIt, { type Token } from "markdown-it";
 import { highlight } from "../chat/highlight";
 import { codeAndTables } from "../prose";
-import { manualHref } from "./addresses";
+import { CHANGELOG, manualHref } from "./addresses";
 
 /** A heading with the text up to the next heading. */
 export type Section = { level: number; heading: string; anchor: string; text: string };
@@ -43,7 +43,7 @@ export function chaptersOf(contents: string): Chapter[] {
   const chapters = contents.split(/^## /m).slice(1);
   return chapters.map((chapter) => ({
     heading: chapter.split("\n")[0]!,
-    pages: [...chapter.matchAll(/^- \[(.+?)\]\(([\w/-]+)\.md\)/gm)].map(([, title, page]) => ({ page: page!, title: title!.replaceAll("`", "") })),
+    pages: [...chapter.matchAll(/^- \[(.+?)\]\((?:\.\.\/)?([\w/-]+)\.md\)/gm)].map(([, title, page]) => ({ page: page!, title: title!.replaceAll("`", "") })),
   }));
 }
 
@@ -84,8 +84,8 @@ function resolveLinks(page: string, tokens: Token[]): void {
       token.attrSet("rel", "noreferrer");
       continue;
     }
-    const { pathname, hash } = new URL(target, `file:///docs/${page}.md`);
-    const file = /^\/docs\/(.*)/.exec(pathname)?.[1];
+    const { pathname, hash } = new URL(target, page === CHANGELOG ? `file:///${page}.md` : `file:///docs/${page}.md`);
+    const file = pathname === `/${CHANGELOG}.md` ? `${CHANGELOG}.md` : /^\/docs\/(.*)/.exec(pathname)?.[1];
     if (file !== undefined) {
       token.attrSet(attribute, file.endsWith(".md") ? manualHref(file.slice(0, -".md".length), hash.slice(1)) : `manual/${file}`);
     } else if (token.type === "link_open") {
