@@ -7,7 +7,7 @@ use tokio::process::Command;
 use troupe_tests::{Node, binary, cli};
 
 use super::Section;
-use super::compare::{REQUIRED, SEPARATOR};
+use super::compare::REQUIRED;
 
 /// Every command with its arguments and flags.
 pub async fn gather() -> Section {
@@ -49,31 +49,6 @@ async fn help(command: &[String]) -> String {
         .expect("troupe runs");
     assert!(printed.status.success(), "{command:?}: {printed:?}");
     String::from_utf8(printed.stdout).expect("UTF-8")
-}
-
-/// Adds the released flags that the help no longer shows but that still work, under the name of then.
-pub async fn add_hidden(now: &mut Section, released: &Section) {
-    for (entry, kind) in released {
-        let flag = entry.split_once(SEPARATOR);
-        let flag = flag.filter(|(command, flag)| flag.starts_with("--") && now.contains_key(*command));
-        if let Some((command, flag)) = flag
-            && !now.contains_key(entry)
-            && is_known(command, flag).await
-        {
-            now.insert(entry.clone(), kind.clone());
-        }
-    }
-}
-
-async fn is_known(command: &str, flag: &str) -> bool {
-    // With `--help` behind it, no command runs.
-    let refused = Command::new(binary::path())
-        .args(command.split(' ').skip(1))
-        .args([flag, "--help"])
-        .output()
-        .await
-        .expect("troupe runs");
-    !String::from_utf8_lossy(&refused.stderr).contains("unexpected argument")
 }
 
 /// The lines of a section of the help.

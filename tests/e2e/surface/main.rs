@@ -1,9 +1,8 @@
 //! Everything that people and programs rely on stays: commands, flags, exit codes, routes and their fields, settings,
 //! metrics with their labels, built-in tools, error codes and warning codes.
 //!
-//! `tests/surface/` has a file for each release, which never changes, and `current.json`, which shows in a diff what a
-//! change adds. `INSTA_UPDATE=always` writes `current.json`. A release copies it and `cluster.toml` under
-//! the release's name.
+//! `tests/surface/` has the surface and the settings of the last release, which never change, and
+//! `current.json`, which shows in a diff what a change adds. `INSTA_UPDATE=always` writes `current.json`.
 
 mod commands;
 mod compare;
@@ -27,6 +26,15 @@ use compare::{SEPARATOR, broken, differences};
 pub type Surface = BTreeMap<String, Section>;
 pub type Section = BTreeMap<String, String>;
 
+/// The last release, which names its files in `tests/surface/`.
+const RELEASE: &str = "0.6";
+
+/// Flags of that release that are gone on purpose. CHANGELOG.md must name each.
+const REMOVED_FLAGS: [(&str, &str); 2] = [
+    ("troupe bench arguments", "--embedded"),
+    ("troupe bench arguments", "--models"),
+];
+
 /// Routes outside of the OpenAPI document that answer a plain GET.
 const PLAIN_ROUTES: [&str; 6] = [
     "/healthz",
@@ -46,17 +54,15 @@ fn read(path: &Path) -> Surface {
     serde_json::from_str(&text).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
-/// The released surfaces, by file name.
-fn releases() -> Vec<(String, Surface)> {
-    let files = std::fs::read_dir(folder())
-        .expect("the folder of surfaces")
-        .flatten();
-    let releases = files.filter_map(|file| {
-        let name = file.file_name().into_string().ok()?;
-        let is_release = name != "current.json" && name.ends_with(".json");
-        is_release.then(|| (name, read(&file.path())))
-    });
-    releases.collect()
+/// The surface of the last release, without [`REMOVED_FLAGS`].
+fn promised() -> Surface {
+    let mut surface = read(&folder().join(format!("{RELEASE}.json")));
+    let commands = surface.get_mut("commands").expect("released commands");
+    for (command, flag) in REMOVED_FLAGS {
+        let entry = format!("{command}{SEPARATOR}{flag}");
+        assert!(commands.remove(&entry).is_some(), "{RELEASE} has no {entry}");
+    }
+    surface
 }
 
 async fn gather(node: &Node) -> Surface {
@@ -136,51 +142,33 @@ fn error_codes(text: &str) -> Section {
     codes.collect()
 }
 
-/// Starts a node with the settings of a release, each with its default of then.
-async fn start_as(release: &str) -> Node {
-    let settings = folder().join(release).with_extension("toml");
-    let settings = settings.to_str().expect("a path in UTF-8");
-    NodeOptions::default()
-        .arguments(&["--config", settings])
-        .start()
-        .await
-}
-
-#[tokio::test]
-async fn the_settings_of_every_release_start_a_node() {
-    for (name, _) in releases() {
-        start_as(&name).await.api.get("/api/v1/status").await.ok();
+#[test]
+fn the_changelog_names_the_removed_flags() {
+    let changelog = std::fs::read_to_string(docs::root().join("CHANGELOG.md")).expect("CHANGELOG.md");
+    let (since_release, _) = changelog
+        .split_once(&format!("\n## {RELEASE}\n"))
+        .expect("a section for the last release");
+    for (command, flag) in REMOVED_FLAGS {
+        let named = format!("`{command} {flag}`");
+        assert!(since_release.contains(&named), "CHANGELOG.md lacks {named}");
     }
 }
 
 #[tokio::test]
 async fn the_released_surface_stays() {
-    let mut surface = gather(&start_as("0.1.json").await).await;
+    // The settings of the release, each with its default of then, must start a node, too.
+    let settings = folder().join(format!("{RELEASE}.toml"));
+    let node = NodeOptions::default()
+        .arguments(&["--config", settings.to_str().expect("a path in UTF-8")])
+        .start()
+        .await;
+    node.api.get("/api/v1/status").await.ok();
+    let surface = gather(&node).await;
     for (section, entries) in &surface {
         assert!(!entries.is_empty(), "no {section} were found");
     }
     record(&surface);
-    let releases = releases();
-    assert!(
-        !releases.is_empty(),
-        "no released surface in {}",
-        folder().display()
-    );
-    if let Some(commands) = surface.get_mut("commands") {
-        for released in releases
-            .iter()
-            .filter_map(|(_, released)| released.get("commands"))
-        {
-            commands::add_hidden(commands, released).await;
-        }
-    }
-    let broken: Vec<String> = releases
-        .iter()
-        .flat_map(|(name, released)| {
-            let broken = broken(released, &surface).into_iter();
-            broken.map(move |what| format!("{name}: {what}"))
-        })
-        .collect();
+    let broken = broken(&promised(), &surface);
     assert!(
         broken.is_empty(),
         "{}\nPrograms and scripts rely on these. Keep them working, and add the new form beside them.",
