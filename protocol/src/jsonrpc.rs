@@ -24,9 +24,6 @@ pub use depth::DEPTH_MAX;
 /// Maximum size of a message from a client or a server, in bytes.
 pub const MESSAGE_BYTES_MAX: usize = 16 * 1024 * 1024;
 
-/// The byte order mark, which programs on Windows write before the first line.
-const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
-
 /// Error codes of JSON-RPC 2.0 itself (section 5.1).
 pub mod code {
     /// The text is not valid JSON.
@@ -160,7 +157,9 @@ impl<'a> Message<'a> {
                 bytes_max,
             });
         }
-        let bytes = bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(bytes);
+        let bytes = bytes
+            .strip_prefix(crate::text::BYTE_ORDER_MARK.as_bytes())
+            .unwrap_or(bytes);
         let text = std::str::from_utf8(bytes).map_err(|error| ParseError::NotJson(error.to_string()))?;
         Self::parse_str(text)
     }

@@ -26,7 +26,8 @@
 //! - [`api`]: the remaining shapes of the administration API
 //! - [`json_error`]: errors of JSON documents in words; [`pattern`]: names with `*`; [`condition`]: arguments in conditions of
 //!   rules; [`command_paths`]: paths in command lines; [`node_log`]: the log of a node
-//! - [`text`]: texts that are shown where there is little room; [`address`]: URLs that lead to this machine
+//! - [`text`]: bytes as text, and texts that are shown where there is little room; [`media_type`]: media types
+//! - [`address`]: URLs that lead to this machine
 //! - [`difference`]: the fields in which two objects differ
 //! - [`retry`]: the pauses between attempts of clients and supervisors
 //! - [`wire`]: the binary encoding of messages between nodes
@@ -64,6 +65,7 @@ pub mod limits;
 pub mod live;
 pub mod long_call;
 pub mod mcp;
+pub mod media_type;
 pub mod metric;
 pub mod model;
 pub mod node_log;

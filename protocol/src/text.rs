@@ -1,11 +1,16 @@
-//! Texts that are shown to people: shortened where there is little room, and without disguises.
+//! Texts that are shown to people: shortened where there is little room, and without disguises. `decoding`
+//! makes text of bytes.
 
+mod decoding;
 mod escape;
 mod sentence;
 
 use std::borrow::Cow;
 use std::fmt::Write;
 
+pub use decoding::{
+    BYTE_ORDER_MARK, NotUnicode, decode_body, decode_unicode, guess_encoding, without_byte_order_mark,
+};
 pub use escape::{Escaped, escaped, is_invisible};
 pub use sentence::is_sentence_end;
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use troupe_identity::access;
 use troupe_protocol::server::NewServer;
 use troupe_protocol::setup::{ApplySetup, RiskKind, Setup, SetupFile};
+use troupe_protocol::text::without_byte_order_mark;
 use troupe_registry::origin_of;
 use troupe_runtime::Deadline;
 use troupe_runtime::try_blocking;
@@ -239,7 +240,7 @@ fn check_request(request: &ApplySetup) -> Result<(), SetupError> {
         )));
     }
     // A failed or slow `>` leaves an empty file.
-    let is_empty = |file: &&SetupFile| file.text.trim_start_matches('\u{feff}').trim().is_empty();
+    let is_empty = |file: &&SetupFile| without_byte_order_mark(&file.text).trim().is_empty();
     if request.prune
         && let Some(file) = request.files.iter().find(is_empty)
     {

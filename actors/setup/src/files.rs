@@ -5,6 +5,7 @@ use std::sync::LazyLock;
 
 use serde_json::{Map, Value, json};
 use troupe_protocol::setup::{Setup, SetupFile};
+use troupe_protocol::text::without_byte_order_mark;
 use troupe_secrets::sensitive::{MASKED_CREDENTIAL, without_credentials};
 
 use crate::{ObjectId, SINGLE_TABLES, SetupError};
@@ -53,7 +54,7 @@ impl ParsedFiles {
         let mut read = Self::default();
         let mut merged = Map::new();
         for (position, mut file) in files.into_iter().enumerate() {
-            file.text = file.text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
+            file.text = without_byte_order_mark(&file.text).replace("\r\n", "\n");
             let table: toml::Table = file.text.parse().map_err(|error: toml::de::Error| {
                 let line = line_at(&file.text, error.span().map_or(0, |span| span.start));
                 let text = file.text.lines().nth(line.saturating_sub(1)).unwrap_or_default();

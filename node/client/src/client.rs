@@ -597,7 +597,7 @@ pub fn node_of(folder: &Path) -> Result<NodeFile, CliError> {
 
 fn key_of(folder: &Path) -> Result<Option<String>, CliError> {
     let path: PathBuf = folder.join(ADMIN_KEY_FILE);
-    match fs::read_to_string(&path) {
+    match troupe_machine::read_text(&path) {
         Ok(key) => Ok(Some(key.trim().to_owned())),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(CliError::NoKey(format!(

@@ -7,10 +7,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use troupe_protocol::text::{BYTE_ORDER_MARK, without_byte_order_mark};
+
 use super::error::CliError;
 
 const BYTES_MAX: u64 = 32 * 1024 * 1024;
-const BYTE_ORDER_MARK: char = '\u{feff}';
 /// Permissions that remain for a file with a secret: those of its owner.
 const OWNER_MASK: u32 = 0o700;
 
@@ -70,8 +71,7 @@ impl TextFile {
 
     /// The text without a byte order mark; empty if the file does not exist.
     pub fn text(&self) -> &str {
-        let content = self.content.as_deref().unwrap_or_default();
-        content.strip_prefix(BYTE_ORDER_MARK).unwrap_or(content)
+        without_byte_order_mark(self.content.as_deref().unwrap_or_default())
     }
 
     pub fn exists(&self) -> bool {

@@ -56,7 +56,9 @@ pub use documents::DocumentsConfig;
 pub use error::ConfigError;
 pub use glazyr::{GlazyrConfig, ScreenSource};
 pub use labels::{Label, ZoneChoice};
-pub use load::{Flags, environment, load, read_key_file, read_secret_file, settings_file};
+pub use load::{
+    Flags, environment, load, read_key_file, read_passphrase_file, read_secret_file, settings_file,
+};
 pub use media::{EmbeddingConfig, SpeechConfig, VisionConfig};
 pub use network::{Network, socket_address};
 pub use oauth::{AutoSwitch, OauthConfig, ProviderChoice};

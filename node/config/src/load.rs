@@ -9,9 +9,9 @@ use std::{
 use http::uri::Authority;
 use secrecy::SecretString;
 use toml::{Table, Value};
-use troupe_machine::data_dir_default;
+use troupe_machine::{data_dir_default, read_text};
 use troupe_protocol::cluster::NODE_LABELS_MAX;
-use troupe_protocol::text::nearest;
+use troupe_protocol::text::{decode_unicode, nearest};
 
 use super::{
     ClusterConfig, Config, ConfigError, EdgeConfig, Label, ListenChoice, LogFilter, LogFormat, NameChoice,
@@ -79,7 +79,7 @@ pub fn settings_file(flags: &Flags) -> Option<PathBuf> {
 }
 
 fn read(file: &Path) -> Result<Config, ConfigError> {
-    let text = fs::read_to_string(file).map_err(|reason: io::Error| ConfigError::Unreadable {
+    let text = read_text(file).map_err(|reason: io::Error| ConfigError::Unreadable {
         file: file.display().to_string(),
         reason: reason.to_string(),
     })?;
@@ -239,13 +239,27 @@ fn overlay_flags(config: &mut Config, flags: &Flags) -> Result<(), ConfigError> 
     Ok(())
 }
 
-/// Reads a secret from a file of its own, such as a key or a passphrase.
+/// Reads a secret from a file of its own, such as a key.
 ///
 /// # Errors
 /// When the file cannot be read, or when all users of this machine can read it; `setting` names the file.
 pub fn read_secret_file(setting: &str, file: &str) -> Result<SecretString, ConfigError> {
-    let text = fs::read_to_string(file)
-        .map_err(|error| ConfigError::Conflict(format!("cannot read {file} ({setting}): {error}")))?;
+    checked_secret(setting, file, read_text(file))
+}
+
+/// Reads the passphrase of a vault or of backups. UTF-8 is taken as it is, with a byte order mark: the keys
+/// that 0.6 has stored are derived from these bytes. The vault tries a passphrase with and without the mark.
+///
+/// # Errors
+/// As [`read_secret_file`].
+pub fn read_passphrase_file(setting: &str, file: &str) -> Result<SecretString, ConfigError> {
+    let decode = |bytes| String::from_utf8(bytes).or_else(|error| decode_unicode(error.as_bytes()));
+    checked_secret(setting, file, fs::read(file).and_then(|bytes| Ok(decode(bytes)?)))
+}
+
+fn checked_secret(setting: &str, file: &str, text: io::Result<String>) -> Result<SecretString, ConfigError> {
+    let text =
+        text.map_err(|error| ConfigError::Conflict(format!("cannot read {file} ({setting}): {error}")))?;
     #[cfg(unix)]
     if is_open_to_all(Path::new(file)) {
         return Err(ConfigError::Conflict(format!(

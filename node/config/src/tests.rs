@@ -6,7 +6,7 @@ use troupe_multimodal::embedding::OwnModel;
 use troupe_protocol::text::nearest;
 
 use crate::load::{load, parse};
-use crate::{Config, ConfigError, Flags, read_secret_file};
+use crate::{Config, ConfigError, Flags, read_passphrase_file, read_secret_file};
 
 const SHIPPED: &str = include_str!("../../../cluster.toml");
 const SIGN_IN_PAGE: &str = include_str!("../../../docs/sign-in.md");
@@ -421,6 +421,46 @@ fn secret_files_that_all_users_can_read_are_refused() {
         let read = read_secret_file("vault.passphrase_file", path);
         assert_eq!(read.is_ok(), is_taken, "{mode:o}");
     }
+}
+
+#[test]
+fn keys_and_settings_are_unicode_or_are_refused() {
+    use secrecy::ExposeSecret;
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let path = file.path().to_str().unwrap();
+    let write = |bytes: &[u8]| std::fs::write(path, bytes).unwrap();
+    let utf16 = |text: &str| Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
+    let key = || read_secret_file("speech.key_file", path);
+    let passphrase = || read_passphrase_file("vault.passphrase_file", path).unwrap();
+
+    write("\u{feff}clé\r\n".as_bytes());
+    assert_eq!(key().unwrap().expose_secret(), "clé");
+    assert_eq!(passphrase().expose_secret(), "\u{feff}clé");
+    write(&utf16("\u{feff}clé\r\n"));
+    assert_eq!(key().unwrap().expose_secret(), "clé");
+    assert_eq!(passphrase().expose_secret(), "clé");
+    write(&utf16("key"));
+    assert!(
+        key()
+            .unwrap_err()
+            .to_string()
+            .contains("UTF-16 without a byte order mark")
+    );
+
+    let flags = Flags {
+        config: Some(path.into()),
+        ..Flags::default()
+    };
+    let load = || crate::load(&flags, std::iter::empty());
+    write(&utf16("\u{feff}[node]\r\ndata = \"/srv/données\"\r\n"));
+    assert_eq!(load().unwrap().node.data, "/srv/données");
+    write(b"[node]\ndata = \"/srv/donn\xE9es\"\n");
+    assert!(
+        load()
+            .unwrap_err()
+            .to_string()
+            .contains("line 2 is not valid UTF-8")
+    );
 }
 
 #[test]

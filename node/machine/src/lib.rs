@@ -2,8 +2,10 @@
 
 mod setup_files;
 
-use std::env;
 use std::path::{Path, PathBuf};
+use std::{env, fs, io};
+
+use troupe_protocol::text::decode_unicode;
 
 pub use setup_files::read_setup_files;
 
@@ -16,6 +18,14 @@ const CONTAINER_VARIABLE: &str = "KUBERNETES_SERVICE_HOST";
 #[derive(Debug, thiserror::Error)]
 #[error("cannot choose a data folder, because HOME is not set; set the folder with --data DIR")]
 pub struct NoHome;
+
+/// Reads a file with keys or settings. Blocks.
+///
+/// # Errors
+/// When the file cannot be read, or is not [Unicode](decode_unicode).
+pub fn read_text(path: impl AsRef<Path>) -> io::Result<String> {
+    Ok(decode_unicode(&fs::read(path)?)?)
+}
 
 /// `$XDG_DATA_HOME/troupe`, else the platform's folder below the home folder.
 ///

@@ -47,18 +47,7 @@ fn collect(path: &Path, depth: usize, files: &mut Vec<SetupFile>) -> io::Result<
         }
         return Ok(());
     }
-    let bytes = fs::read(path).map_err(|error| failed(error.to_string()))?;
-    // Windows PowerShell writes UTF-16 when it redirects the output of a command.
-    let text = match bytes.strip_prefix(b"\xff\xfe") {
-        Some(pairs) => String::from_utf16(&Vec::from_iter(
-            pairs
-                .chunks_exact(2)
-                .map(|pair| u16::from_le_bytes([pair[0], pair[1]])),
-        ))
-        .ok(),
-        None => String::from_utf8(bytes).ok(),
-    };
-    let text = text.ok_or_else(|| failed("the content is not UTF-8 or UTF-16 text".to_owned()))?;
+    let text = crate::read_text(path).map_err(|error| failed(error.to_string()))?;
     files.push(SetupFile {
         name: path.display().to_string(),
         text,

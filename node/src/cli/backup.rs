@@ -15,7 +15,7 @@ use troupe_client::Target;
 use troupe_client::client::Client;
 use troupe_client::error::CliError;
 use troupe_client::output::{Output, counted};
-use troupe_config::read_secret_file;
+use troupe_config::{read_passphrase_file, read_secret_file};
 use troupe_protocol::api::KeptWithdrawals;
 use troupe_protocol::{
     access::SecretName,
@@ -107,6 +107,7 @@ async fn back_up(client: &Client, args: BackupArgs, output: Output) -> Result<Ex
     if is_replaced {
         output.note(&format!("replaced the earlier file {}", args.file.display()));
     }
+    let encrypted = File::open(&args.file).is_ok_and(|file| is_encrypted(&file));
     let contents = header_of(&args.file).and_then(|header| header.contents);
     if let Some(contents) = &contents {
         output.note(&describe_contents(contents));
@@ -409,8 +410,8 @@ fn read_key(passphrase_file: Option<&Path>, key_file: Option<&Path>) -> Result<O
     use secrecy::ExposeSecret;
     let key = match (passphrase_file, key_file) {
         (Some(file), _) => {
-            let passphrase =
-                read_secret_file("--passphrase-file", &file.to_string_lossy()).map_err(CliError::usage)?;
+            let passphrase = read_passphrase_file("--passphrase-file", &file.to_string_lossy())
+                .map_err(CliError::usage)?;
             BackupKey::Passphrase(passphrase)
         }
         (None, Some(file)) => {

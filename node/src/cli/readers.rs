@@ -7,8 +7,9 @@ use std::{
 
 use futures::future::LocalBoxFuture;
 use troupe_adapters::grpc::compile_files;
-use troupe_adapters::openapi::{DOCUMENT_BYTES_MAX, decoded, in_one_piece};
+use troupe_adapters::openapi::{DOCUMENT_BYTES_MAX, in_one_piece};
 use troupe_client::{Readers, error::CliError, output::Output};
+use troupe_machine::read_text;
 use troupe_protocol::condition::ReadArgument;
 use url::Url;
 
@@ -47,7 +48,7 @@ async fn openapi_file(place: &str, output: Output) -> Result<String, CliError> {
     let unreadable =
         |error: std::io::Error| CliError::Usage(format!("cannot read the OpenAPI document {place}: {error}"));
     let file = fs::canonicalize(place).map_err(unreadable)?;
-    let text = decoded(&fs::read(&file).map_err(unreadable)?, None);
+    let text = read_text(&file).map_err(unreadable)?;
     let url = Url::from_file_path(&file).ok();
     let folders: Vec<PathBuf> = [file.parent().map(Path::to_owned), env::current_dir().ok()]
         .into_iter()
@@ -84,8 +85,7 @@ fn read_file(url: &Url, folders: &[PathBuf]) -> Result<String, String> {
     if bytes > DOCUMENT_BYTES_MAX as u64 {
         return Err(format!("the file has more than {DOCUMENT_BYTES_MAX} bytes"));
     }
-    let bytes = fs::read(&path).map_err(|error| error.to_string())?;
-    Ok(decoded(&bytes, None))
+    read_text(&path).map_err(|error| error.to_string())
 }
 
 #[cfg(test)]

@@ -8,7 +8,9 @@ use troupe_calls::SessionLimits;
 use troupe_cluster::ClusterSettings;
 use troupe_cluster::identity::{JoinSecretSource, JoinSecrets};
 use troupe_config::AutoSwitch;
-use troupe_config::{ClusterConfig, Config, ConfigError, OauthConfig, read_key_file, read_secret_file};
+use troupe_config::{
+    ClusterConfig, Config, ConfigError, OauthConfig, read_key_file, read_passphrase_file, read_secret_file,
+};
 use troupe_connections::health::HealthSettings;
 use troupe_connections::upstream::{StoredLists, StoredSessions, TokenExchange, UpstreamSettings};
 use troupe_conversation::{ApprovalPolicy, ConversationSettings, TurnLimits};
@@ -250,7 +252,7 @@ pub fn vault_key(config: &Config, cluster_key: &[u8; 32]) -> Result<KeySource, C
     if file.is_empty() {
         return Ok(KeySource::Cluster(ClusterKey::new(*cluster_key)));
     }
-    Ok(KeySource::Passphrase(read_secret_file(
+    Ok(KeySource::Passphrase(read_passphrase_file(
         "vault.passphrase_file",
         file,
     )?))
@@ -270,6 +272,8 @@ pub fn scheduled_backups(config: &Config) -> Result<Option<ScheduleSettings>, Co
         interval: backup.interval_ms.millis(),
         files_max: backup.files_max.count(),
         without_documents: !backup.documents,
-        passphrase: read_key_file("backup.passphrase_file", &backup.passphrase_file)?,
+        passphrase: (!backup.passphrase_file.is_empty())
+            .then(|| read_passphrase_file("backup.passphrase_file", &backup.passphrase_file))
+            .transpose()?,
     }))
 }

@@ -93,11 +93,7 @@ fn type_of(part: &Value) -> &str {
 /// The file in a data URL (RFC 2397) in Base64, which is the form that all clients use.
 fn sent_file(url: &str, name: Option<&str>) -> Option<SentFile> {
     let (head, data) = url.strip_prefix("data:")?.split_once(',')?;
-    let media_type = head
-        .strip_suffix(";base64")?
-        .split(';')
-        .next()
-        .unwrap_or_default();
+    let media_type = crate::media_type::essence(head.strip_suffix(";base64")?);
     let bytes = BASE64
         .decode(data.trim())
         .ok()
@@ -116,7 +112,7 @@ fn sent_file(url: &str, name: Option<&str>) -> Option<SentFile> {
     };
     Some(SentFile {
         name: name.map_or_else(|| format!("{kind}.{extension}"), str::to_owned),
-        media_type: (!media_type.is_empty()).then(|| media_type.to_owned()),
+        media_type: (!media_type.is_empty()).then_some(media_type),
         bytes,
     })
 }

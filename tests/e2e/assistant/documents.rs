@@ -211,6 +211,16 @@ async fn chat_answers_from_its_attached_file() {
         text.contains("painted green") && text.contains("[1] crane.txt"),
         "{answer:#}"
     );
+    // "The crane is painted grün." in windows-1252
+    let data = "data:text/plain;base64,VGhlIGNyYW5lIGlzIHBhaW50ZWQgZ3L8bi4=";
+    let file = json!({"type": "file", "file": {"filename": "old.txt", "file_data": data}});
+    let request = json!({"model": "troupe", "messages": [{"role": "user", "content": [question, file]}]});
+    let answer = node.api.post("/v1/chat/completions", &request).await.ok();
+    let text = answer["choices"][0]["message"]["content"].as_str().unwrap();
+    assert!(
+        text.contains("painted grün") && text.contains("Read as windows-1252."),
+        "{answer:#}"
+    );
     let image = json!({"type": "image_url", "image_url": {"url": "https://example.com/a.png"}});
     let request = json!({"model": "troupe", "messages": [{"role": "user", "content": [image]}]});
     let refused = node.api.post("/v1/chat/completions", &request).await;
@@ -302,6 +312,39 @@ async fn command_line_says_how_a_file_was_read_and_why_it_is_too_large() {
         .cli(&["document", "add", &fee, "--encoding", "dos-ish"])
         .await;
     assert!(refused.stderr.contains("\"dos-ish\" is unknown"), "{refused:?}");
+
+    let folder = node.scratch().join("old");
+    std::fs::create_dir(&folder).unwrap();
+    write("old/rent.txt", b"Die Miete betr\xe4gt 900 Euro.");
+    let synced = node
+        .cli(&[
+            "document",
+            "sync",
+            &folder.display().to_string(),
+            "--collection",
+            "old",
+        ])
+        .await;
+    assert!(
+        synced.stderr.contains("rent.txt: Read as windows-1252"),
+        "{synced:?}"
+    );
+
+    let open = write("open.csv", b"item,sum\n\"rope,1\nsail,2\n");
+    let refused = node.cli(&["document", "add", &open]).await;
+    assert!(
+        refused.code == Some(1)
+            && refused
+                .stdout
+                .contains("line 2 has a quotation mark that is not closed"),
+        "{refused:?}"
+    );
+    let joined = write("joined.csv", b"item,sum\n\"rope,1\npipe 5\",2\n");
+    let added = node.cli(&["document", "add", &joined]).await;
+    assert!(
+        added.stderr.contains("column 1, from line 2 to line 3"),
+        "{added:?}"
+    );
 
     let page = write("page.html", b"<p>In stock.</p><p hidden>Sold out.</p>");
     let added = node.cli(&["document", "add", &page]).await;

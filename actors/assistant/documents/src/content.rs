@@ -239,6 +239,20 @@ impl DocumentsHandle {
         Ok(AttachmentContent { text, picture: None })
     }
 
+    /// The notes of those of these documents that are text files or emails, each behind the name of its file.
+    pub fn notes_on_text_files(&self, ids: &[DocumentId], principal: &Principal) -> Vec<(String, String)> {
+        let view = self.view();
+        let mut notes = Vec::new();
+        for entry in ids.iter().filter_map(|id| view.documents.get(id)) {
+            let record = &entry.record;
+            let is_text = record.media_type.starts_with("text/") || record.kind() == Kind::Mail;
+            if is_text && view.shows(record, principal) {
+                notes.extend(record.notes().into_iter().map(|note| (record.name.clone(), note)));
+            }
+        }
+        notes
+    }
+
     /// The path of a file on this node, fetched from another node if necessary; nothing when no node has it.
     pub async fn file_path(&self, id: &BlobId, deadline: Deadline) -> Option<PathBuf> {
         self.shared.tools.files.path(id, deadline).await.ok()
@@ -314,7 +328,7 @@ fn excerpt(
     let last = begin + excerpt.text.len().saturating_sub(1);
     let pages = entry.page_at(begin).zip(entry.page_at(last));
     excerpt.text = remarks::shown(&excerpt.text).into_owned();
-    let mut notes = entry.record.notes().to_vec();
+    let mut notes = entry.record.notes();
     // A range may begin far below the sentence that states a doubt.
     for (unsure, at) in UnsureRows::of(text).within(begin..last + 1) {
         let doubt = unsure.describe(entry.page_at(at));

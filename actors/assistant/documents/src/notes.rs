@@ -43,6 +43,20 @@ impl ReadingNotes {
     }
 }
 
+/// Whether a text lacks a letter or sign of an earlier one, as it does when the same bytes are read in
+/// another encoding.
+pub fn lacks_letter_of(text: &str, earlier: &str) -> bool {
+    let known: HashSet<char> = text.chars().collect();
+    // Readers leave out soft hyphens, and may replace other spaces.
+    let is_shown = |letter: &char| {
+        !letter.is_ascii() && !letter.is_whitespace() && !matches!(letter, '\u{ad}' | '\u{fffd}')
+    };
+    earlier
+        .chars()
+        .filter(is_shown)
+        .any(|letter| !known.contains(&letter))
+}
+
 /// Whether a text lacks most words of a line of an earlier one, as it does when only the earlier one has the text of pictures.
 pub fn lacks_line_of(text: &str, earlier: &str) -> bool {
     let known: HashSet<&str> = runs(text).map(|(_, word)| word).collect();

@@ -16,7 +16,7 @@ use troupe_runtime::blocking;
 use super::error::DocumentError;
 use super::files::DocumentFiles;
 use super::index::{IndexSegment, PassageText, PassageVectors, indexed};
-use super::notes::{ReadingNotes, lacks_line_of};
+use super::notes::{ReadingNotes, lacks_letter_of, lacks_line_of};
 use super::parser_process::DocumentParser;
 use super::passages::DocumentText;
 use super::record::{
@@ -26,7 +26,7 @@ use super::reindexing::renew_terms;
 use super::view::DocumentsView;
 use troupe_multimodal::embedding::Embedder;
 use troupe_multimodal::vision::PictureAnalysis;
-use troupe_reading::{Kind, Part, ReadError};
+use troupe_reading::{Kind, Part, ReadError, is_unicode};
 use troupe_router::index::dense::whole;
 use troupe_runtime::Deadline;
 
@@ -226,7 +226,7 @@ impl ProcessingJob<'_> {
         let mut reading = self
             .tools
             .parser_process
-            .read(kind, record.charset(), &file)
+            .read(kind, record.encoding(), &file)
             .map_err(DocumentError::from)?;
         let mut text = DocumentText::default();
         let mut pages = 0;
@@ -262,8 +262,12 @@ impl ProcessingJob<'_> {
                         refusal = Some(reason);
                     }
                 },
-                Part::Encoding(name) => encoding = encoding.or(Some(name)),
-                Part::Unread(_) => {}
+                Part::Encoding(name) if record.media_type.starts_with("text/") => encoding = Some(name),
+                // Attachments and embedded parts have encodings of their own.
+                Part::Encoding(name) if !is_unicode(&name) => {
+                    notes.remark(&format!("Text in the file was read as {name}."));
+                }
+                Part::Encoding(_) | Part::Unread(_) => {}
                 Part::Remark(sentence) => notes.remark(&sentence),
                 Part::PageEnd => {
                     text.end_page(pages);
@@ -280,17 +284,11 @@ impl ProcessingJob<'_> {
             }
             return Err(DocumentError::NoText(unseen).into());
         }
-        if let (Some(reason), Some(derived)) = (refusal, record.derived()) {
-            let earlier = self
-                .tools
-                .files
-                .get(&derived.text, Deadline::within(FETCH_TIMEOUT))
-                .await?;
-            if lacks_line_of(&text.text, &String::from_utf8_lossy(&earlier)) {
-                let lost = format!("its images could not be read ({reason})");
-                return Err(DocumentError::from(ReadError::TooMuch(lost)).into());
-            }
-        }
+        let guess = encoding
+            .as_deref()
+            .filter(|name| !is_unicode(name) && record.encoding().is_none());
+        self.check_against_earlier_text(&text.text, refusal, guess)
+            .await?;
         if kind == Kind::Pdf && pdf_end::is_missing(file).await {
             // An earlier version is better than a part of this one.
             if record.is_awaited() && record.version.as_ref().is_some_and(|version| version.number > 1) {
@@ -302,14 +300,36 @@ impl ProcessingJob<'_> {
         if let Some(look) = look {
             cut.segment = cut.segment.with_look(&look);
         }
-        // Attachments and embedded parts have encodings of their own.
-        cut.encoding = if record.media_type.starts_with("text/") {
-            encoding
-        } else {
-            None
-        };
+        cut.encoding = encoding;
         cut.notes = notes.sentences();
         Ok(cut)
+    }
+
+    /// Refuses a text that lacks what the stored one has, because images were not read or the encoding was
+    /// guessed anew.
+    async fn check_against_earlier_text(
+        &self,
+        text: &str,
+        image_refusal: Option<String>,
+        guessed_encoding: Option<&str>,
+    ) -> Result<(), DocumentError> {
+        let may_differ = image_refusal.is_some() || guessed_encoding.is_some();
+        let Some(derived) = self.record.derived().filter(|_| may_differ) else {
+            return Ok(());
+        };
+        let deadline = Deadline::within(FETCH_TIMEOUT);
+        let earlier = self.tools.files.get(&derived.text, deadline).await?;
+        let earlier = String::from_utf8_lossy(&earlier);
+        match (image_refusal, guessed_encoding) {
+            (Some(reason), _) if lacks_line_of(text, &earlier) => {
+                Err(ReadError::TooMuch(format!("its images could not be read ({reason})")).into())
+            }
+            (_, Some(name)) if lacks_letter_of(text, &earlier) => Err(ReadError::Unclear(format!(
+                "its letters are different in {name}; add the file with its encoding"
+            ))
+            .into()),
+            _ => Ok(()),
+        }
     }
 
     /// Adds vectors to the passages. Vectors of the same text in another document, or in an earlier version of this one, are

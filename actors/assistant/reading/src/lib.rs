@@ -40,7 +40,7 @@ mod workbook;
 
 use serde::{Deserialize, Serialize};
 
-pub use charset::{ENCODING_EXAMPLES, encoding_named};
+pub use charset::{ENCODING_EXAMPLES, encoding_named, is_unicode};
 pub use delimited::{as_markdown, separator_of};
 pub use kind::{Kind, KindError, charset_of};
 

@@ -31,8 +31,8 @@ pub fn read(file: &[u8], depth: usize, sink: &mut Sink<'_>) -> Result<(), ReadEr
     text.push('\n');
     for body in mail.text_bodies() {
         match &body.body {
-            PartType::Text(said) => text.push_str(&decoded(&mail, body, said)),
-            PartType::Html(said) => page::read(&decoded(&mail, body, said), &mut |part| match part {
+            PartType::Text(said) => text.push_str(&decoded(&mail, body, said, sink)?),
+            PartType::Html(said) => page::read(&decoded(&mail, body, said, sink)?, &mut |part| match part {
                 Part::Text(words) => {
                     text.push_str(words.trim_end());
                     Ok(())
@@ -94,8 +94,8 @@ fn read_attached(
     read_within(kind, encoding, file, depth, &mut |part| {
         omissions.follow(&part);
         match part {
-            // The pages of attachments do not count as pages of the email, nor is their encoding that of the email.
-            Part::Pages(_) | Part::PageEnd | Part::Encoding(_) | Part::Unread(_) => Ok(()),
+            // The pages of attachments do not count as pages of the email.
+            Part::Pages(_) | Part::PageEnd | Part::Unread(_) => Ok(()),
             Part::Remark(remark) => sink(Part::Remark(format!("Attachment {name}: {remark}"))),
             part => sink(part),
         }
@@ -112,15 +112,20 @@ fn declared<'a>(part: &'a MessagePart<'_>) -> Option<&'a str> {
 }
 
 /// The text of a part. An encoding that is not declared is detected.
-fn decoded<'a>(mail: &Message<'_>, part: &MessagePart<'_>, said: &'a str) -> Cow<'a, str> {
+fn decoded<'a>(
+    mail: &Message<'_>,
+    part: &MessagePart<'_>,
+    said: &'a str,
+    sink: &mut Sink<'_>,
+) -> Result<Cow<'a, str>, ReadError> {
     let is_clear =
         said.is_ascii() || (declared(part).is_some() && !said.contains(char::REPLACEMENT_CHARACTER));
     match original(mail, part) {
         Some(bytes) if !is_clear => {
             let encoding = declared(part).and_then(|label| charset::credible(&bytes, label));
-            Cow::Owned(charset::decoded(&bytes, encoding))
+            charset::reported(&bytes, encoding, sink).map(Cow::Owned)
         }
-        _ => Cow::Borrowed(said),
+        _ => Ok(Cow::Borrowed(said)),
     }
 }
 

@@ -196,12 +196,16 @@ mod tests {
 
     /// A backup of a new vault, and the key of that vault.
     async fn encrypted(content: &[u8]) -> (Vec<u8>, BackupKey) {
+        encrypted_with(PASSPHRASE, content).await
+    }
+
+    async fn encrypted_with(passphrase: &str, content: &[u8]) -> (Vec<u8>, BackupKey) {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path()).unwrap();
         let key = VaultKey::open(&store, KeySource::File).await.unwrap();
         let system = System::new(SystemConfig::default());
         let (vault, _) = vault::actor(&system, ActorPath::new("node/vault"), &store, key, 1).unwrap();
-        let encryption = vault.backup_encryption(&PASSPHRASE.into()).unwrap();
+        let encryption = vault.backup_encryption(&passphrase.into()).unwrap();
         let header = serde_json::json!({
             "position": 1, "epoch": 1, "node": "01MADG78C3YPZ3VSZTJT5X2YSA", "authority": "a",
             "made_at": "2026-01-01T00:00:00Z", "version": "0.4.0", "vault_key": encryption.wrapped,
@@ -223,6 +227,15 @@ mod tests {
             .iter()
             .map(|text| BackupKey::Passphrase((*text).into()));
         open(file_of(bytes), &keys.collect::<Vec<_>>())
+    }
+
+    #[tokio::test]
+    async fn a_byte_order_mark_does_not_change_a_passphrase() {
+        let marked = format!("\u{feff}{PASSPHRASE}");
+        let (bytes, _) = encrypted_with(&marked, b"records").await;
+        assert!(opened(&bytes, &[&marked]).is_ok() && opened(&bytes, &[PASSPHRASE]).is_ok());
+        let (bytes, _) = encrypted(b"records").await;
+        assert!(opened(&bytes, &[&marked]).is_ok());
     }
 
     fn with_new_checksum(mut bytes: Vec<u8>) -> Vec<u8> {

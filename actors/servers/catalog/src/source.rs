@@ -11,6 +11,7 @@ use troupe_protocol::retry::retry_after;
 use troupe_protocol::server::ClearText;
 use troupe_protocol::server::official::LATEST;
 use troupe_protocol::server::pages::{self, ListPage, PAGE_TIMEOUT, page_url};
+use troupe_protocol::text::{NotUnicode, decode_unicode};
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
 use troupe_runtime::blocking;
@@ -107,7 +108,7 @@ impl RegistryReader {
             let content = get(&client, &url, &headers, false)
                 .await
                 .map_err(|failure| failure.reason)?;
-            let text = String::from_utf8_lossy(&content).into_owned();
+            let text = decode_unicode(&content).map_err(|error| DownloadError::NoText(error).to_string())?;
             return Ok((
                 try_blocking(move || draft.add_text(&text).map(|()| draft))
                     .await
@@ -170,7 +171,7 @@ pub async fn download(url: &Url) -> Result<String, DownloadError> {
     let content = get(&client, &first, &headers, false).await.map_err(failed)?;
     let page = ListPage::parse(&content).filter(|page| page.cursor.is_some());
     let Some(ListPage { mut entries, cursor }) = page else {
-        return String::from_utf8(content).map_err(|_| DownloadError::NoText);
+        return decode_unicode(&content).map_err(DownloadError::NoText);
     };
     let mut at = PagePosition {
         pass: ReadPass::All,
@@ -193,8 +194,8 @@ pub async fn download(url: &Url) -> Result<String, DownloadError> {
 pub enum DownloadError {
     #[error("cannot download the servers: {0}")]
     Failed(String),
-    #[error("the downloaded file is not UTF-8 text")]
-    NoText,
+    #[error("cannot read the downloaded file: {0}")]
+    NoText(NotUnicode),
     #[error(
         "the list has more than {IMPORT_PAGES_MAX} pages; import fewer servers at once, for example with ?search=TEXT in the URL"
     )]

@@ -5,6 +5,9 @@ use std::io::{ErrorKind, Read, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 
+use troupe_protocol::text::decode_unicode;
+use zeroize::Zeroize;
+
 use super::StoreError;
 
 const PRIVATE_FOLDER_MODE: u32 = 0o700;
@@ -89,10 +92,13 @@ pub fn read_private(path: &Path) -> Result<Option<String>, StoreError> {
             metadata.len()
         )));
     }
-    let mut text = String::new();
-    file.read_to_string(&mut text)
+    let mut bytes = Vec::new();
+    file.read_to_end(&mut bytes)
         .map_err(|error| StoreError::file("read", path, &error))?;
-    Ok(Some(text))
+    let text = decode_unicode(&bytes);
+    // The callers wipe the text, but cannot reach this copy.
+    bytes.zeroize();
+    text.map(Some).map_err(|error| refuse(error.to_string()))
 }
 
 /// Checks that so many bytes can be written to the disk of a folder.

@@ -300,7 +300,7 @@ fn ask_key() -> Result<String, CliError> {
 }
 
 fn read_key(file: &Path) -> Result<String, CliError> {
-    let key = std::fs::read_to_string(file)
+    let key = troupe_machine::read_text(file)
         .map_err(|error| CliError::Failed(format!("cannot read {}: {error}", file.display())))?;
     match key.trim() {
         "" => Err(CliError::Usage(format!(

@@ -29,7 +29,7 @@ fn path(target: &Target, id: KeyId) -> Result<PathBuf, CliError> {
 /// The target with the client's key.
 pub fn with_key(target: &Target, id: KeyId) -> Result<Target, CliError> {
     let path = path(target, id)?;
-    let key = fs::read_to_string(&path).map_err(|error| {
+    let key = troupe_machine::read_text(&path).map_err(|error| {
         let path = path.display();
         CliError::NoKey(format!(
             "cannot read {path}: {error}. Run `troupe client add` again"

@@ -15,6 +15,7 @@ use troupe_protocol::{
     api::{PAGE_ITEMS_MAX, Page},
     error::Code,
     server::ServerName,
+    text::decode_unicode,
 };
 
 use crate::client::Client;
@@ -167,8 +168,9 @@ pub(crate) fn read_value(name: &str) -> Result<String, CliError> {
     let value = if io::stdin().is_terminal() {
         rpassword::prompt_password(format!("value of {name} (not shown): ")).map_err(failed)?
     } else {
-        let mut text = String::new();
-        io::stdin().read_to_string(&mut text).map_err(failed)?;
+        let mut bytes = Vec::new();
+        io::stdin().read_to_end(&mut bytes).map_err(failed)?;
+        let text = decode_unicode(&bytes).map_err(|error| failed(error.into()))?;
         let without_newline = text.strip_suffix('\n').unwrap_or(&text);
         without_newline
             .strip_suffix('\r')

@@ -25,6 +25,7 @@ use serde_json::{Value, json};
 use troupe_protocol::{
     health::{HealthReport, HealthStatus, TestReport},
     server::{Accounts, McpGeneration, NewServer, OpenApiSource, ServerDetail, Sharing, TransportKind},
+    text::decode_unicode,
     text::escaped,
 };
 
@@ -653,26 +654,5 @@ pub(super) fn read_input(file: &std::path::Path) -> Result<String, CliError> {
         std::fs::File::open(file).and_then(|mut file| file.read_to_end(&mut bytes))
     };
     read.map_err(|error| failed(error.to_string()))?;
-    decoded(&bytes)
-        .ok_or_else(|| failed("the file is not UTF-8 or UTF-16 text; save the file as UTF-8".to_owned()))
-}
-
-/// UTF-8 text, or UTF-16 text with a byte order mark, as Windows PowerShell writes it.
-pub(super) fn decoded(bytes: &[u8]) -> Option<String> {
-    let (text, _, has_errors) = encoding_rs::UTF_8.decode(bytes);
-    (!has_errors).then(|| text.into_owned())
-}
-
-#[cfg(test)]
-mod tests {
-    #![allow(clippy::unwrap_used)]
-    use super::*;
-
-    #[test]
-    fn input_may_be_utf_16() {
-        let utf_16 = "\u{feff}{\"é\": 1}".encode_utf16().flat_map(u16::to_le_bytes);
-        assert_eq!(decoded(&utf_16.collect::<Vec<u8>>()).unwrap(), "{\"é\": 1}");
-        assert_eq!(decoded("é".as_bytes()).unwrap(), "é");
-        assert_eq!(decoded(b"caf\xe9"), None);
-    }
+    decode_unicode(&bytes).map_err(|error| failed(error.to_string()))
 }

@@ -13,6 +13,7 @@ use troupe_adapters::openapi::DOCUMENT_BYTES_MAX;
 use troupe_protocol::{
     error::{Code, innermost},
     json_error::{self, JsonError},
+    media_type,
 };
 
 use crate::body::{BodyLimits, STRANGERS_BYTES_MAX, WholeBody, read_body};
@@ -176,16 +177,8 @@ fn require_json(headers: &HeaderMap) -> ApiResult<()> {
     let given = headers
         .get(header::CONTENT_TYPE)
         .and_then(|value| value.to_str().ok());
-    let essence = given
-        .unwrap_or_default()
-        .split(';')
-        .next()
-        .unwrap_or_default()
-        .trim()
-        .to_ascii_lowercase();
-    let is_json =
-        essence == "application/json" || (essence.starts_with("application/") && essence.ends_with("+json"));
-    if is_json {
+    let declared = given.and_then(media_type::parse);
+    if declared.is_some_and(|declared| declared.type_() == "application" && media_type::is_json(&declared)) {
         return Ok(());
     }
     let detail = match given {

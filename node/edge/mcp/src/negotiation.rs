@@ -1,7 +1,9 @@
-//! Content negotiation: `Content-Type` and `Accept`.
+//! Content negotiation: `Content-Type` and `Accept`. Each call has both, and parsing allocates, so the usual
+//! spellings are compared first.
 
 use http::HeaderMap;
 use http::header::{ACCEPT, CONTENT_TYPE};
+use troupe_protocol::media_type;
 
 /// The formats that the client accepts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -23,7 +25,7 @@ impl AcceptedFormats {
         for value in headers.get_all(ACCEPT) {
             is_given = true;
             for range in value.to_str().unwrap_or_default().split(',') {
-                accepts.add(range);
+                accepts.add(range.trim());
             }
         }
         if is_given {
@@ -37,22 +39,20 @@ impl AcceptedFormats {
     }
 
     fn add(&mut self, range: &str) {
-        let mut parts = range.split(';').map(str::trim);
-        let media_type = parts.next().unwrap_or_default();
-        let is_refused = parts.any(|parameter| {
-            let quality = parameter
-                .strip_prefix("q=")
-                .or_else(|| parameter.strip_prefix("Q="));
-            quality
-                .and_then(|quality| quality.trim().parse::<f32>().ok())
-                .is_some_and(|quality| quality <= 0.0)
-        });
-        if is_refused {
-            return;
-        }
-        let is = |wanted: &str| media_type.eq_ignore_ascii_case(wanted);
-        self.json |= is("application/json") || is("application/*") || is("*/*");
-        self.event_stream |= is("text/event-stream") || is("text/*") || is("*/*");
+        let parsed;
+        let essence = if matches!(range, "application/json" | "text/event-stream" | "*/*") {
+            range
+        } else {
+            parsed = media_type::parse(range).filter(|range| {
+                let quality = range
+                    .get_param("q")
+                    .and_then(|quality| quality.as_str().parse::<f32>().ok());
+                quality.is_none_or(|quality| quality > 0.0)
+            });
+            parsed.as_ref().map_or("", media_type::Mime::essence_str)
+        };
+        self.json |= matches!(essence, "application/json" | "application/*" | "*/*");
+        self.event_stream |= matches!(essence, "text/event-stream" | "text/*" | "*/*");
     }
 }
 
@@ -61,18 +61,14 @@ pub fn is_json(headers: &HeaderMap) -> bool {
     let Some(content_type) = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()) else {
         return false;
     };
-    let mut parts = content_type.split(';').map(str::trim);
-    let is_json = parts
-        .next()
-        .is_some_and(|media_type| media_type.eq_ignore_ascii_case("application/json"));
-    is_json
-        && parts.all(|parameter| match parameter.split_once('=') {
-            Some((name, value)) if name.trim().eq_ignore_ascii_case("charset") => {
-                let charset = value.trim().trim_matches('"');
-                charset.eq_ignore_ascii_case("utf-8") || charset.eq_ignore_ascii_case("utf8")
-            }
-            _ => true,
-        })
+    matches!(
+        content_type,
+        "application/json" | "application/json; charset=utf-8"
+    ) || media_type::parse(content_type).is_some_and(|declared| {
+        let charset = declared.get_param("charset");
+        declared.essence_str() == "application/json"
+            && charset.is_none_or(|charset| matches!(charset.as_str(), "utf-8" | "utf8"))
+    })
 }
 
 #[cfg(test)]
@@ -116,6 +112,7 @@ mod tests {
             "Application/JSON; charset=UTF-8",
             "application/json;charset=\"utf-8\"",
             "application/json; charset=utf8",
+            "application/json ; charset=utf-8;",
         ] {
             assert!(is_json(&headers(CONTENT_TYPE, &[right])), "{right}");
         }

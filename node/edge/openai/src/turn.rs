@@ -9,7 +9,7 @@ use troupe_edge::audited::AuditScope;
 use troupe_protocol::{
     access::Principal,
     conversation::{ConversationEvent, Turn, TurnStatus},
-    document::{ATTACHMENTS_MAX, Attachment, CollectionName},
+    document::{ATTACHMENTS_MAX, Attachment, CollectionName, DocumentId},
     error::Code,
     id::{ConversationId, TurnId},
     openai::{content::SentFile, question::ChatQuestion},
@@ -41,6 +41,8 @@ pub struct RunningTurn {
     turn_id: TurnId,
     model: String,
     said: ChatQuestion,
+    /// The files of this question.
+    file_ids: Vec<DocumentId>,
     continuation: Continuation,
     until: Instant,
     principal: Principal,
@@ -70,6 +72,7 @@ impl RunningTurn {
         let text = said.question.clone();
         let instructions = std::mem::take(&mut said.instructions);
         let attachments = attached(state, std::mem::take(&mut said.files), principal).await?;
+        let file_ids = attachments.iter().map(|attachment| attachment.id).collect();
         let mut earlier_files = std::mem::take(&mut said.earlier_files);
         earlier_files.drain(..(earlier_files.len() + attachments.len()).saturating_sub(ATTACHMENTS_MAX));
         let mut earlier_attachments = Vec::new();
@@ -113,6 +116,7 @@ impl RunningTurn {
             turn_id,
             model: model.to_owned(),
             said,
+            file_ids,
             continuation,
             until,
             principal: principal.clone(),
@@ -154,7 +158,7 @@ impl RunningTurn {
                 Err(OpenAiRefusal::new(Code::Unauthenticated, detail))
             }
             event = next_in_time(&mut self.stream, &mut self.until, limit) => match event {
-                Some(event) => Ok(event?),
+                Some(event) => Ok(self.with_notes_on_files(event?)),
                 None => {
                     let limit_ms = limit.as_millis();
                     let detail = format!("no answer within {limit_ms} ms (conversation.turn_timeout_ms); \
@@ -163,6 +167,24 @@ impl RunningTurn {
                 }
             },
         }
+    }
+
+    /// Ends the answer with how its text files were read. These clients show nothing else about a file.
+    fn with_notes_on_files(&self, mut event: ConversationEvent) -> ConversationEvent {
+        if let ConversationEvent::TurnEnded { turn } = &mut event
+            && !self.file_ids.is_empty()
+        {
+            for (name, note) in self
+                .state
+                .documents
+                .notes_on_text_files(&self.file_ids, &self.principal)
+            {
+                if !turn.answer.contains(&note) {
+                    turn.answer.push_str(&format!("\n\n(Note on {name}: {note})"));
+                }
+            }
+        }
+        event
     }
 
     /// Lets the next question continue from this answer, before a client can ask it.

@@ -8,6 +8,7 @@ use std::process::Stdio;
 
 use tokio::io::AsyncReadExt;
 use tokio::process::{Child, Command};
+use troupe_protocol::text::decode_unicode;
 use zeroize::Zeroizing;
 
 use super::{SECRET_BYTES_MAX, SourceFailure};
@@ -31,12 +32,12 @@ async fn output_of(program: &str, arguments: &[String]) -> io::Result<Zeroizing<
     #[cfg(unix)]
     command.process_group(0);
     let mut running = RunningCommand(command.spawn()?);
-    let mut text = Zeroizing::new(String::with_capacity(SECRET_BYTES_MAX + 1));
+    let mut bytes = Zeroizing::new(Vec::with_capacity(SECRET_BYTES_MAX + 1));
     if let Some(output) = running.0.stdout.take() {
         let mut output = output.take(SECRET_BYTES_MAX as u64 + 1);
-        output.read_to_string(&mut text).await?;
+        output.read_to_end(&mut bytes).await?;
     }
-    if text.len() > SECRET_BYTES_MAX {
+    if bytes.len() > SECRET_BYTES_MAX {
         return Err(io::Error::other(format!(
             "it printed more than {SECRET_BYTES_MAX} bytes"
         )));
@@ -45,6 +46,7 @@ async fn output_of(program: &str, arguments: &[String]) -> io::Result<Zeroizing<
     if !status.success() {
         return Err(io::Error::other(status.to_string()));
     }
+    let text = Zeroizing::new(decode_unicode(&bytes)?);
     Ok(Zeroizing::new(text.trim().to_owned()))
 }
 

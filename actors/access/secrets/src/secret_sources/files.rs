@@ -4,6 +4,7 @@ use std::fs::File;
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
+use troupe_protocol::text::decode_unicode;
 use troupe_runtime::try_blocking;
 use zeroize::Zeroizing;
 
@@ -62,12 +63,12 @@ fn read_file(file: &Path) -> io::Result<Zeroizing<String>> {
     if !metadata.is_file() {
         return Err(io::Error::new(ErrorKind::NotFound, "not a file"));
     }
-    // One byte more than allowed, and a line break: the value is refused as too large.
-    let bytes_max = SECRET_BYTES_MAX as u64 + 3;
+    // Even in UTF-16, with a mark and a line break, a value that is cut here is refused as too large.
+    let bytes_max = 2 * (SECRET_BYTES_MAX as u64 + 4);
     let capacity = metadata.len().min(bytes_max) as usize + 1;
-    let mut text = Zeroizing::new(String::with_capacity(capacity));
-    File::open(file)?.take(bytes_max).read_to_string(&mut text)?;
-    Ok(text)
+    let mut bytes = Zeroizing::new(Vec::with_capacity(capacity));
+    File::open(file)?.take(bytes_max).read_to_end(&mut bytes)?;
+    Ok(Zeroizing::new(decode_unicode(&bytes)?))
 }
 
 fn failure(error: io::Error) -> SourceFailure {
@@ -75,7 +76,7 @@ fn failure(error: io::Error) -> SourceFailure {
         ErrorKind::NotFound | ErrorKind::NotADirectory => {
             SourceFailure::Missing("the folder of the source has no such file".to_owned())
         }
-        ErrorKind::InvalidData => SourceFailure::Missing("the file is not UTF-8 text".to_owned()),
+        ErrorKind::InvalidData => SourceFailure::Missing(format!("the file cannot be read ({error})")),
         ErrorKind::PermissionDenied => SourceFailure::Denied(
             "the user that runs this node has no permission to read the file".to_owned(),
         ),
@@ -100,6 +101,9 @@ mod tests {
         symlink("..2026_12_22", mounted.join("..data")).unwrap();
         symlink("..data/token", mounted.join("token")).unwrap();
         assert_eq!(*read(&mounted, "token").await.unwrap(), "alpha");
+
+        fs::write(mounted.join("marked"), "\u{feff}alpha\r\n").unwrap();
+        assert_eq!(*read(&mounted, "marked").await.unwrap(), "alpha");
 
         fs::write(folder.path().join("outside"), "planted").unwrap();
         symlink("../outside", mounted.join("link")).unwrap();

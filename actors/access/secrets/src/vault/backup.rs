@@ -23,7 +23,7 @@ use troupe_store::{Change, Store, StoreError};
 use zeroize::Zeroizing;
 
 use super::cipher::{self, KeyDerivation, MasterKey, SealedBytes};
-use super::key::{KEY_FILE_PREFIX, PASSPHRASE_CHARS_MIN, WRAPPED_NAME};
+use super::key::{KEY_FILE_PREFIX, PASSPHRASE_CHARS_MIN, WRAPPED_NAME, passphrase_spellings};
 use super::ring::{MasterKeys, VaultKey};
 use super::state::{SECRET_PREFIX, VaultMeta, VaultRecord};
 use super::{VAULT_SCHEMA, VAULT_TREE, VaultError, VaultHandle};
@@ -159,7 +159,13 @@ impl SealedVault {
                     let wrapped = self.0.wrapped_key.as_ref();
                     wrapped.and_then(|wrapped| unwrap(cluster, WRAPPED_NAME, wrapped))
                 }
-                BackupKey::Passphrase(passphrase) => self.open_with_passphrase(wrapped, passphrase)?,
+                BackupKey::Passphrase(passphrase) => {
+                    let [given, other] = passphrase_spellings(passphrase);
+                    match self.open_with_passphrase(wrapped, &given)? {
+                        None => self.open_with_passphrase(wrapped, &other)?,
+                        found => found,
+                    }
+                }
             };
             if let Some(found) = found.filter(|found| found.current(&self.0).is_some()) {
                 return Ok(Some(found));

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use secrecy::{ExposeSecret, SecretString};
+use troupe_protocol::text::BYTE_ORDER_MARK;
 use troupe_runtime::Deadline;
 use troupe_runtime::blocking;
 use troupe_store::replicated::{RecordVersion, WRITE_TIMEOUT};
@@ -181,23 +182,22 @@ impl FirstKey {
             Some(meta) => meta.derivation.clone().ok_or(VaultError::PassphraseUnneeded)?,
             None => KeyDerivation::new()?,
         };
-        let costs = derivation.clone();
-        let derived = blocking(move || MasterKey::derive(&passphrase, &costs)).await;
-        let failed = |reason| VaultError::Crypto {
+        let failed = |_| VaultError::Crypto {
             doing: "derive the key from the passphrase",
-            reason,
+            reason: "an internal error occurred; report this error".to_owned(),
         };
-        let key = Self::new(
-            derived.map_err(|_| failed("an internal error occurred; report this error".to_owned()))??,
-            "passphrase",
-        );
-        if !meta.fits(&key.master) {
-            return Err(VaultError::PassphraseWrong);
+        for spelling in passphrase_spellings(&passphrase) {
+            let costs = derivation.clone();
+            let derived = blocking(move || MasterKey::derive(&spelling, &costs)).await;
+            let key = Self::new(derived.map_err(failed)??, "passphrase");
+            if meta.fits(&key.master) {
+                if meta.known.is_none() {
+                    meta.write(key.meta(Some(derivation), None)?).await?;
+                }
+                return Ok(key);
+            }
         }
-        if meta.known.is_none() {
-            meta.write(key.meta(Some(derivation), None)?).await?;
-        }
-        Ok(key)
+        Err(VaultError::PassphraseWrong)
     }
 
     fn new(master: MasterKey, source: &'static str) -> Self {
@@ -219,6 +219,17 @@ impl FirstKey {
             rotated_check: None,
         })
     }
+}
+
+/// A passphrase as it is given, and with its byte order mark removed or added. A stored key may be derived
+/// from a file with a mark, which nobody sees or types.
+pub(super) fn passphrase_spellings(passphrase: &SecretString) -> [SecretString; 2] {
+    let given = passphrase.expose_secret();
+    let other = match given.strip_prefix(BYTE_ORDER_MARK) {
+        Some(unmarked) => unmarked.into(),
+        None => [BYTE_ORDER_MARK, given].concat().into(),
+    };
+    [passphrase.clone(), other]
 }
 
 /// Whether a key is the first one of this vault.

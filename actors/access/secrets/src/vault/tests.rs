@@ -196,6 +196,19 @@ async fn a_missing_key_file_is_an_error_and_not_replaced() {
 }
 
 #[tokio::test]
+async fn a_byte_order_mark_does_not_change_a_passphrase() {
+    let spellings = ["\u{feff}correct horse battery", "correct horse battery"];
+    for [first, second] in [spellings, [spellings[1], spellings[0]]] {
+        let folder = tempfile::tempdir().unwrap();
+        let store = Store::open(folder.path()).unwrap();
+        for passphrase in [first, second] {
+            let opened = VaultKey::open(&store, KeySource::Passphrase(passphrase.into())).await;
+            assert!(opened.is_ok(), "{passphrase:?}");
+        }
+    }
+}
+
+#[tokio::test]
 async fn a_passphrase_opens_the_vault_again_and_another_does_not() {
     let folder = tempfile::tempdir().unwrap();
     let right = || KeySource::Passphrase("correct horse battery".into());

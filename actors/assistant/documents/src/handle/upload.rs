@@ -8,6 +8,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use troupe_protocol::access::Principal;
 use troupe_protocol::document::{CollectionName, Document, DocumentId};
+use troupe_protocol::media_type::essence;
 use troupe_protocol::text::{is_direction_mark, shortened};
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
@@ -148,13 +149,18 @@ impl DocumentWriter<'_> {
             let renamed = NewDocument {
                 name: name.clone(),
                 media_type: None,
-                encoding: record.charset().map(str::to_owned),
+                encoding: record
+                    .encoding()
+                    .filter(|name| *name != "UTF-8")
+                    .or(record.charset())
+                    .map(str::to_owned),
                 path: None,
                 collection: record.collection.clone(),
                 file: self.documents.file_of(&entry).await?.1,
                 is_passing: false,
             };
-            new_media_type = Some(media_type_of(&name, &renamed)?).filter(|new| *new != record.media_type);
+            new_media_type = Some(media_type_of(&name, &renamed)?)
+                .filter(|new| essence(new) != essence(&record.media_type));
         }
         let admit = |moved: &mut DocumentRecord, collection: Option<&CollectionRecord>| {
             if let Some(collection) = collection {
@@ -229,7 +235,7 @@ impl DocumentWriter<'_> {
                 && (known.version.is_none() || (known.name == new.name && new.passing_until.is_none()))
                 && known.collection == new.collection
                 && known.giver.is(principal)
-                && known.media_type.split(CHARSET).next() == new.media_type.split(CHARSET).next()
+                && essence(&known.media_type) == essence(&new.media_type)
         });
         same.cloned()
     }

@@ -367,7 +367,7 @@ impl DocumentTables<'_> {
                 last_page: entry
                     .page_at(table.last_part_at)
                     .filter(|last| Some(*last) != page),
-                notes: [&notes[..], entry.record.notes()].concat(),
+                notes: [notes, entry.record.notes()].concat(),
                 stale: entry.record.stale,
             };
             let database = Arc::clone(&database);

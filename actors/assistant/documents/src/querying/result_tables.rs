@@ -35,7 +35,9 @@ fn no_table(name: &str) -> QueryError {
 }
 
 fn text_of(name: &str, result: &Value) -> Result<TableText, QueryError> {
-    TableText::of(result, &value_of(result)).ok_or_else(|| no_table(name))
+    let text = TableText::read(result, &value_of(result));
+    let text = text.map_err(|error| QueryError::Invalid(format!("in result {name}, {error}")))?;
+    text.ok_or_else(|| no_table(name))
 }
 
 /// Reads the results of tools as tables.

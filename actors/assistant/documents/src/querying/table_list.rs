@@ -76,7 +76,7 @@ impl DocumentTables<'_> {
         let mut doubts = table.with_pages(&table.doubts, |at| entry.page_at(at));
         // A fault in such a file is a fault in its rows.
         if entry.record.kind() == Kind::Csv {
-            doubts.extend_from_slice(entry.record.notes());
+            doubts.extend(entry.record.notes());
         }
         described["doubts"] = json!(doubts);
         if !table.unsure.is_empty() {
@@ -107,13 +107,16 @@ impl DocumentTables<'_> {
     ) -> Result<Value, DocumentError> {
         let shared = Arc::clone(&self.documents.shared);
         let job = move || {
-            let text = as_markdown(csv.trim_start_matches('\u{feff}'));
-            let text = text.map_err(|error| QueryError::Invalid(error.to_string()))?;
+            let (text, remarks) =
+                as_markdown(&csv).map_err(|error| QueryError::Invalid(error.to_string()))?;
             let database = shared.databases.of_text(&text, Layout::Document)?;
             let tables = bound_as(&names::of_file(&name), &database);
             let Some(sql) = sql else {
-                let listed =
-                    |bound: &Bound| described(bound.table(), json!({ "table": bound.name, "name": name }));
+                let listed = |bound: &Bound| {
+                    let mut listed = described(bound.table(), json!({ "table": bound.name, "name": name }));
+                    listed["doubts"] = json!([&bound.table().doubts[..], &remarks[..]].concat());
+                    listed
+                };
                 return Ok(json!({ "tables": tables.iter().map(listed).collect::<Value>() }));
             };
             let result = query::run(&sql, &tables, QUERY_TIMEOUT)?;

@@ -13,7 +13,7 @@ use troupe_protocol::document::{CollectionName, Document, DocumentId, DocumentSt
 use troupe_protocol::error::Problem;
 use troupe_protocol::id::ConversationId;
 use troupe_protocol::time::Timestamp;
-use troupe_reading::Kind;
+use troupe_reading::{Kind, is_unicode};
 use troupe_store::BlobId;
 
 pub use collection::{CollectionRecord, CollectionRight};
@@ -275,9 +275,24 @@ impl DocumentRecord {
         self.media_type.split_once(CHARSET).map(|(_, charset)| charset)
     }
 
-    /// What was not read, and what is wrong with the file.
-    pub fn notes(&self) -> &[String] {
-        self.derived().map_or(&[], |derived| &derived.notes)
+    /// The encoding in which the file is read: the named one, or that of its stored text. A new guess could
+    /// change the text.
+    pub fn encoding(&self) -> Option<&str> {
+        self.charset().or_else(|| self.derived()?.encoding.as_deref())
+    }
+
+    /// The encoding unless it is Unicode, what was not read, and what is wrong with the file.
+    pub fn notes(&self) -> Vec<String> {
+        let Some(derived) = self.derived() else {
+            return Vec::new();
+        };
+        let advice = match self.charset() {
+            Some(_) => "",
+            None => " If letters are wrong, save the file as UTF-8 or name its encoding, and add it again.",
+        };
+        let encoding = derived.encoding.iter().filter(|name| !is_unicode(name));
+        let encoding = encoding.map(|name| format!("Read as {name}.{advice}"));
+        encoding.chain(derived.notes.iter().cloned()).collect()
     }
 
     /// The text and index, once the document is ready.
@@ -322,7 +337,7 @@ impl DocumentRecord {
             pages: self.derived().and_then(|derived| derived.pages),
             passages: self.derived().map_or(0, |derived| derived.passages),
             encoding: self.derived().and_then(|derived| derived.encoding.clone()),
-            notes: self.notes().to_vec(),
+            notes: self.notes(),
             problem,
             stale: self.stale,
             failed_version: self.failed_version,

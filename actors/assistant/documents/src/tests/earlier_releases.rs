@@ -11,6 +11,17 @@ use troupe_reading::Kind;
 
 /// Stores a file with the text that an earlier release made of it, or failed to make.
 async fn store_earlier(store: &Store, name: &str, file: &[u8], text: Option<&str>) -> DocumentId {
+    store_decoded(store, name, file, text, None).await
+}
+
+/// As [`store_earlier`], with the encoding that the release has stored.
+async fn store_decoded(
+    store: &Store,
+    name: &str,
+    file: &[u8],
+    text: Option<&str>,
+    encoding: Option<&str>,
+) -> DocumentId {
     let bed = bed(store).await;
     let added = bed.add(name, file, None, &named("ada", Role::User)).await;
     let record = bed.documents.view().documents[&added.id].record.clone();
@@ -31,6 +42,7 @@ async fn store_earlier(store: &Store, name: &str, file: &[u8], text: Option<&str
                 text: tools.files.keep(text.text.into()).await.unwrap(),
                 segment: tools.files.keep(segment.to_bytes().into()).await.unwrap(),
                 text_version: 3,
+                encoding: encoding.map(str::to_owned),
                 ..record.derived().unwrap().clone()
             })
         }
@@ -81,6 +93,24 @@ async fn stored_documents_are_read_again() {
         let (document, text) = read_again(bed(&store).await, id).await;
         assert!(text.contains(wanted), "{text}");
         assert_eq!(document.notes, [""; 0]);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_guess_changes_no_stored_letters() {
+    let (file, earlier) = (
+        b"Die Geb\x81hr betr\x84gt 12 Euro.",
+        "Die Gebühr beträgt 12 Euro.",
+    );
+    for (encoding, note) in [
+        (Some("IBM850"), "Read as IBM850."),
+        (None, "add the file with its encoding"),
+    ] {
+        let (_folder, store) = store();
+        let id = store_decoded(&store, "fee.txt", file, Some(earlier), encoding).await;
+        let (document, text) = read_again(bed(&store).await, id).await;
+        assert_eq!(text, earlier);
+        assert!(document.notes[0].contains(note), "{document:?}");
     }
 }
 

@@ -8,6 +8,7 @@ use std::path::{Component, Path, PathBuf};
 
 use serde::Deserialize;
 use troupe_protocol::model::{ModelFileInfo, ModelInfo};
+use troupe_protocol::text::decode_unicode;
 use url::Url;
 
 use super::FetchError;
@@ -85,7 +86,8 @@ impl ModelCatalog {
                 "the file has {size} bytes; the limit is {LIST_BYTES_MAX}"
             )));
         }
-        let text = std::fs::read_to_string(path).map_err(|error| refused(error.to_string()))?;
+        let bytes = std::fs::read(path).map_err(|error| refused(error.to_string()))?;
+        let text = decode_unicode(&bytes).map_err(|error| refused(error.to_string()))?;
         for model in Self::read(&text, &shown)?.models {
             match self.models.iter_mut().find(|known| known.name == model.name) {
                 Some(known) => *known = model,

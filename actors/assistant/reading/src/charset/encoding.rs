@@ -114,6 +114,11 @@ pub fn encoding_named(label: &str) -> Option<&'static str> {
     Encoding::named(label).map(Encoding::name)
 }
 
+/// Whether the standard name of an encoding is one of Unicode.
+pub fn is_unicode(name: &str) -> bool {
+    name.starts_with("UTF-")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,21 +1,19 @@
 //! The text of a file in any encoding. Pure.
 //!
 //! The strongest evidence decides: a byte order mark, the encoding that the caller names, valid UTF-8, the encoding that a page or
-//! a mail declares, and last a guess.
+//! a mail declares, and last the guess of `chardetng`.
 //!
 //! # Layout
-//! - `encoding`: encodings by their names; `guess`: the encoding of a text that declares none
+//! - `encoding`: encodings by their names
 
 mod encoding;
-mod guess;
 
-use encoding_rs::{ISO_2022_JP, UTF_8};
+use troupe_protocol::text::guess_encoding;
 
-pub use self::encoding::{ENCODING_EXAMPLES, Encoding, code_page_of, encoding_named};
-use self::guess::is_control;
+pub use self::encoding::{ENCODING_EXAMPLES, Encoding, code_page_of, encoding_named, is_unicode};
 use super::{Part, ReadError, Sink};
 
-/// Where a page declares its encoding, and where UTF-16 shows, in bytes from the beginning.
+/// Where a page declares its encoding, in bytes from the beginning.
 const HEAD_BYTES: usize = 4 * 1024;
 /// A text may have one stray control character in so many bytes.
 const BYTES_PER_CONTROL_MIN: usize = 100;
@@ -49,8 +47,8 @@ pub fn of_page(page: &[u8]) -> Option<&'static str> {
 
 /// The encoding that a program declared, unless the bytes contradict it: hardly any text in another encoding looks like UTF-8.
 pub fn credible(file: &[u8], declared: &str) -> Option<&'static str> {
-    let name = encoding_named(declared).filter(|name| !name.starts_with("UTF-"))?;
-    (guess::utf16(head_of(file)).is_none() && !is_utf8(file)).then_some(name)
+    let name = encoding_named(declared).filter(|name| !is_unicode(name))?;
+    std::str::from_utf8(file).is_err().then_some(name)
 }
 
 /// Whether a file that begins with these bytes is text, perhaps with stray control characters or padding at its end.
@@ -66,11 +64,11 @@ pub fn is_text(head: &[u8]) -> bool {
     let is_padded = padding <= 1 || text.contains(&b'\n');
     encoding_rs::Encoding::for_bom(head).is_some()
         || (!text.is_empty() && is_padded && controls <= strays_max)
-        || guess::utf16(head_of(head)).is_some()
 }
 
-fn head_of(file: &[u8]) -> &[u8] {
-    file.get(..HEAD_BYTES).unwrap_or(file)
+/// Whether a byte is a control character that texts do not have.
+fn is_control(byte: u8) -> bool {
+    byte < 0x20 && !matches!(byte, 0x09..=0x0D | 0x1B)
 }
 
 fn text_in(encoding: Encoding, file: &[u8]) -> String {
@@ -86,31 +84,14 @@ fn text_in(encoding: Encoding, file: &[u8]) -> String {
 }
 
 fn encoding_of(file: &[u8], named: Option<&str>) -> Encoding {
-    let begins_japanese = |bytes: &[u8]| matches!(bytes, b"\x1B$B" | b"\x1B$@");
     let marked = encoding_rs::Encoding::for_bom(file).map(|(encoding, _)| Encoding::Web(encoding));
     let known = marked.or_else(|| Encoding::named(named?));
-    match known.or_else(|| guess::utf16(head_of(file))) {
-        Some(encoding) => encoding,
-        None if file.is_ascii() && file.windows(3).any(begins_japanese) => Encoding::Web(ISO_2022_JP),
-        None if is_utf8(file) => Encoding::Web(UTF_8),
-        None => guess::legacy(file),
-    }
-}
-
-/// Whether a text is UTF-8, apart from some bytes that do not belong in it.
-fn is_utf8(file: &[u8]) -> bool {
-    let mut sequences = 0_usize;
-    let mut faults = 0_usize;
-    for chunk in file.utf8_chunks() {
-        sequences += chunk.valid().chars().filter(|letter| !letter.is_ascii()).count();
-        faults += usize::from(!chunk.invalid().is_empty());
-    }
-    sequences >= faults
+    known.unwrap_or_else(|| Encoding::Web(guess_encoding(file)))
 }
 
 /// The encoding that a page declares, in `<meta charset>`, `<meta http-equiv>` or its XML declaration.
 fn declared_in(page: &[u8]) -> Option<String> {
-    let head = String::from_utf8_lossy(head_of(page)).to_ascii_lowercase();
+    let head = String::from_utf8_lossy(page.get(..HEAD_BYTES).unwrap_or(page)).to_ascii_lowercase();
     let (_, after) = head
         .split_once("charset=")
         .or_else(|| head.split_once("encoding="))?;
@@ -123,9 +104,7 @@ fn declared_in(page: &[u8]) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use encoding_rs::{
-        BIG5, EUC_KR, GBK, SHIFT_JIS, WINDOWS_1250, WINDOWS_1251, WINDOWS_1252, WINDOWS_1253, WINDOWS_1255,
-    };
+    use encoding_rs::{BIG5, EUC_KR, GBK, SHIFT_JIS, WINDOWS_1250, WINDOWS_1251, WINDOWS_1253, WINDOWS_1255};
 
     use super::*;
 
@@ -201,74 +180,19 @@ mod tests {
     }
 
     #[test]
-    fn short_tables_keep_their_letters_and_signs() {
-        for (encoding, text) in [
-            (
-                WINDOWS_1252,
-                "Date,What,Amount\n02/11/2026,Stamps,£8.50\n05/11/2026,Tea and milk,£6.20\n",
-            ),
-            (
-                WINDOWS_1252,
-                "Date;What;Amount\n02/11/2026;Stamps;€ 8.50\n05/11/2026;Hall – deposit;€ 50.00\n",
-            ),
-            (
-                WINDOWS_1252,
-                "Date,What,Amount\n02/11/2026,Patrick’s keys,£12.00\n05/11/2026,“Open day”,£24.00\n",
-            ),
-            (
-                WINDOWS_1250,
-                "Data;Opis;Kwota\n02.11.2026;Opłata za wodę;64,20 zł\n",
-            ),
-            (WINDOWS_1250, "Datum;Popis;Částka\n2.11.2026;Vodné;64,20 Kč\n"),
-            (
-                WINDOWS_1250,
-                "Dátum;Megnevezés;Összeg\n2026.11.02;Víz és fűtés;6420 Ft\n",
-            ),
-        ] {
-            let (file, _, has_faults) = encoding.encode(text);
-            assert!(!has_faults, "{text}");
-            assert_eq!(decoded(&file, None), text);
-        }
-    }
-
-    #[test]
-    fn encodings_beyond_the_web_are_guessed() {
-        let cases: [(&[u8], &str); 10] = [
-            (b"Wei\xE1 betr\x84gt", "Weiß beträgt"),
-            (b"Stra\xE1e 5", "Straße 5"),
-            (b"g\x81ltig", "gültig"),
-            (b"Caf\x82 cr\x8Ame", "Café crème"),
-            (b"Stamps,\x9C8.50", "Stamps,£8.50"),
-            (
-                b"\xDA\xC4\xC4\xC2\xC4\xC4\xBF\n\xC3\xC4\xC4\xC5\xC4\xC4\xB4",
-                "┌──┬──┐\n├──┼──┤",
-            ),
-            (b"Op\x88ata za wod\xA9", "Opłata za wodę"),
-            (
-                b"\x8F\xE0\xA8\xE7\xA0\xAB \xA7\xA0\xAA\xE0\xEB\xE2",
-                "Причал закрыт",
-            ),
-            (b"Geb\xFChr: 12 \xA4", "Gebühr: 12 €"),
-            (
-                b"Le caf\x8E est ferm\x8E \x88 No\x91l",
-                "Le café est fermé à Noël",
-            ),
+    fn encodings_that_are_not_guessed_can_be_named() {
+        let cases: [(&[u8], &str, &str); 5] = [
+            (b"Wei\xE1 betr\x84gt", "cp850", "Weiß beträgt"),
+            (b"Op\x88ata za wod\xA9", "cp852", "Opłata za wodę"),
+            (b"Geb\xFChr: 12 \xA4", "latin9", "Gebühr: 12 €"),
+            (b"Le caf\x8E \x88 No\x91l", "macintosh", "Le café à Noël"),
+            (b"J\0o\0s\0\xE9\0", "utf-16le", "José"),
         ];
-        for (file, text) in cases {
-            assert_eq!(decoded(file, None), text);
+        for (file, name, text) in cases {
+            assert_eq!(decoded(file, Some(name)), text);
         }
-    }
-
-    #[test]
-    fn utf16_needs_no_mark() {
-        for text in ["José pays 12 €.", "Причал", "码头关闭\n停泊费为每天九百八十元\n"]
-        {
-            for bytes_of in [u16::to_le_bytes, u16::to_be_bytes] {
-                let file: Vec<u8> = text.encode_utf16().flat_map(bytes_of).collect();
-                assert!(is_text(&file), "{text}");
-                assert_eq!(decoded(&file, None), text);
-            }
-        }
+        let unmarked = parts("text/plain", b"J\0o\0s\0\xE9\0 \0p\0a\0y\0s\0");
+        assert!(unmarked.is_err_and(|error| error.to_string().contains("name its encoding")));
     }
 
     #[test]
@@ -280,16 +204,6 @@ mod tests {
         ] {
             assert!(is_text(file), "{file:?}");
             assert_eq!(decoded(file, None), "a,b\n1,2\n");
-        }
-    }
-
-    #[test]
-    fn signs_of_windows_are_no_letters_of_rare_encodings() {
-        let texts = "Acme® Rope|Acme™ Rope|Kiel\u{a0};5|wait…what|now—then|Smith† 1920|12 M€|Pipe Ø12|250 m³|Nº 5|\
-                     don´t|20 °C|“yes”|½ day|Amount (£)|• Rope|© Acme|3 × 4|§ 12|a · b|Zoë paid £12";
-        for (text, times) in texts.split('|').flat_map(|text| [(text, 1), (text, 30)]) {
-            let text = format!("{text}\n").repeat(times);
-            assert_eq!(decoded(&WINDOWS_1252.encode(&text).0, None), text);
         }
     }
 
@@ -342,13 +256,5 @@ mod tests {
         );
         assert_eq!(parts("text/plain; charset=utf-8", padded)?.len(), 2);
         Ok(())
-    }
-
-    #[test]
-    fn invalid_byte_does_not_change_the_encoding() {
-        let mut file = "José Müller, café ".as_bytes().to_vec();
-        file.push(0xE9);
-        assert_eq!(decoded(&file, None), "José Müller, café \u{fffd}");
-        assert_eq!(decoded(b"M\xC3\xBCller, caf\xC3", None), "Müller, caf\u{fffd}");
     }
 }

@@ -2,7 +2,7 @@
 
 mod records;
 
-use self::records::{Records, cells_of_line};
+use self::records::Records;
 use super::{CHUNK_BYTES, Part, ReadError, Sink, charset};
 use crate::tables::sheet::RowWriter;
 
@@ -36,24 +36,25 @@ pub fn read(text: &str, sink: &mut Sink<'_>) -> Result<(), ReadError> {
         }
     }
     sink(Part::Text(rows.finish()))?;
-    records
-        .remarks()
-        .try_for_each(|remark| sink(Part::Remark(remark)))
+    records.remark.map_or(Ok(()), |remark| sink(Part::Remark(remark)))
 }
 
-/// The values as Markdown tables.
+/// The values as Markdown tables, and the remarks about them.
 ///
 /// # Errors
 /// When the text cannot be read as records.
-pub fn as_markdown(text: &str) -> Result<String, ReadError> {
+pub fn as_markdown(text: &str) -> Result<(String, Vec<String>), ReadError> {
     let mut tables = String::new();
+    let mut remarks = Vec::new();
     read(&charset::decoded(text.as_bytes(), Some("utf-8")), &mut |part| {
-        if let Part::Text(text) = part {
-            tables.push_str(&text);
+        match part {
+            Part::Text(text) => tables.push_str(&text),
+            Part::Remark(remark) => remarks.push(remark),
+            _ => {}
         }
         Ok(())
     })?;
-    Ok(tables)
+    Ok((tables, remarks))
 }
 
 /// The ASCII character between the values of a text.
@@ -79,26 +80,26 @@ fn records(text: &str) -> Records<'_> {
         _ => (None, text, 1),
     };
     let lines = text.lines().filter(|line| !line.trim().is_empty());
-    let mut lines: Vec<&str> = lines.take(LINES_COMPARED).collect();
+    let lines: Vec<&str> = lines.take(LINES_COMPARED).collect();
     let separator = named.unwrap_or_else(|| {
-        let fit = |separator: &char| usual_width(&lines, *separator).0;
-        let best = SEPARATORS.into_iter().rev().max_by_key(fit);
-        best.filter(|separator| fit(separator) > 0).unwrap_or(',')
+        let fits = SEPARATORS.map(|separator| (separator, lines_of_usual_width(&lines, separator)));
+        let best = fits.into_iter().rev().max_by_key(|(_, lines)| *lines);
+        best.filter(|(_, lines)| *lines > 0)
+            .map_or(',', |(separator, _)| separator)
     });
-    // The others may be parts of rows.
-    lines.retain(|line| line.matches('"').count().is_multiple_of(2));
-    Records::new(text, separator, first_line, usual_width(&lines, separator).1)
+    Records::new(text, separator, first_line)
 }
 
-/// How many lines have the most usual number of cells, and this number.
-fn usual_width(lines: &[&str], separator: char) -> (usize, usize) {
-    let widths: Vec<usize> = lines
+/// How many lines have the most usual number of cells, if that is more than one.
+fn lines_of_usual_width(lines: &[&str], separator: char) -> usize {
+    let widths = Records::widths(lines, separator);
+    let alike = |width: &usize| widths.iter().filter(|other| *other == width).count();
+    widths
         .iter()
-        .map(|line| cells_of_line(line, separator).len())
-        .collect();
-    let alike = |width: &usize| (widths.iter().filter(|other| *other == width).count(), *width);
-    let fits = widths.iter().rev().filter(|width| **width > 1).map(alike);
-    fits.max_by_key(|(lines, _)| *lines).unwrap_or((0, 1))
+        .filter(|width| **width > 1)
+        .map(alike)
+        .max()
+        .unwrap_or(0)
 }
 
 #[cfg(test)]
@@ -107,7 +108,7 @@ mod tests {
     use super::*;
 
     fn table(text: &str) -> String {
-        as_markdown(text).unwrap()
+        as_markdown(text).unwrap().0
     }
 
     #[test]
@@ -146,62 +147,51 @@ mod tests {
         while let Some(cells) = records.next()? {
             rows.push(cells.join("|"));
         }
-        Ok((rows.split_off(1), records.remarks().collect()))
+        Ok((rows.split_off(1), records.remark.unwrap_or_default()))
     }
 
     #[test]
-    fn cells_may_hold_lines_and_quotation_marks() {
+    fn cells_may_hold_separators_and_quotation_marks() {
+        let long = "é".repeat(2_000);
         for (text, row) in [
-            ("a,\"one\ntwo\",1", "a|one\ntwo|1"),
-            (
-                "a,\"Pier 1, Kiel\n\nDock 2, Riga, LV\",1",
-                "a|Pier 1, Kiel\n\nDock 2, Riga, LV|1",
-            ),
-            ("a,\"say \"\"hi\"\"\nb,c,2\",1", "a|say \"hi\"\nb,c,2|1"),
+            ("a,\"say \"\"hi\"\", b\",1", "a|say \"hi\", b|1"),
             ("a,5\" wide,1", "a|5\" wide|1"),
             ("a,\"Navy\" blue,1", "a|Navy blue|1"),
-            ("a, \"b, c\" ,1", "a|b, c|1"),
-            ("a,\"one\nsay \"hi\" now\",1", "a|one\nsay \"hi\" now|1"),
+            ("a, \"b, c\",1", "a|b, c|1"),
+            ("\"\",\"\"\"\",", "|\"|"),
+            (&format!("a,{long},1"), &format!("a|{long}|1")),
         ] {
-            let (rows, remarks) = rows(&format!("{text}\nz,y,9")).unwrap();
+            let (rows, remark) = rows(&format!("{text}\nz,y,\"9\"")).unwrap();
             assert_eq!(
-                (rows, remarks.as_str()),
+                (rows, remark.as_str()),
                 (vec![row.to_owned(), "z|y|9".to_owned()], "")
             );
         }
     }
 
     #[test]
-    fn an_open_quotation_mark_takes_no_rows() {
-        for (text, wanted) in [
-            ("a,\"big,1\nb,c,2", "a|big|1 b|c|2"),
-            ("a,\"big,1\nb,\"c, d\",2", "a|big|1 b|c, d|2"),
-            ("a,\"big,1\nb,c,2\nd,5\",3", "a|big|1 b|c|2 d|5\"|3"),
-            ("a,\"big,1\nb,c,2\nd,\"e\nf\",3", "a|big|1 b|c|2 d|e\nf|3"),
-            ("\"a\",\"big,\"1\"\n\"b\",\"c\",\"2\"", "a|big|1 b|c|2"),
-            ("a,b,\"1,200\nb,c,2", "a|b|1,200 b|c|2"),
-        ] {
-            let (rows, remarks) = rows(&format!("y,\"one\ntwo\",9\n{text}")).unwrap();
-            assert_eq!(rows[1..].join(" "), wanted);
-            assert_eq!(
-                remarks,
-                "Line 4 has a quotation mark that is not closed; the line was read as one row."
-            );
-        }
-        let (_, remarks) = rows("a,\"big,x\nb,5\",y").unwrap();
-        assert!(
-            remarks.contains("line 2 joins lines that may be rows"),
-            "{remarks}"
-        );
+    fn the_first_cell_that_spans_lines_is_named() {
+        let (rows, remark) = rows("y,x,9\n\na,\"big,1\nb,c,2\nd,5\",3\ne,\"one\n\ntwo\",4").unwrap();
+        assert_eq!(rows, ["y|x|9", "", "a|big,1\nb,c,2\nd,5|3", "e|one\n\ntwo|4"]);
+        assert!(remark.contains("in column 2, from line 4 to line 6."), "{remark}");
     }
 
     #[test]
-    fn rows_that_cannot_be_recovered_are_refused_with_their_line() {
-        for text in ["a,\"big, red,1\nb,c,2\nd,\"e\",3", "a,\"one\ntwo,1\nb,c,2"] {
-            let error = rows(&format!("y,x,9\n{text}")).unwrap_err().to_string();
+    fn an_open_quotation_mark_is_refused_with_its_line() {
+        for text in [
+            "a,\"big,1\nb,c,2",
+            "a,\"big,1\nb,\"c, d\",2",
+            "a,\"big,1\nb,\"\",2\n",
+            "\"a\",\"big,\"1\"\n\"b\",\"c\",\"2\"",
+            "a,b,\"1,200",
+            "a,b,\"",
+        ] {
+            let error = rows(&format!("y,\"one\ntwo\",9\n{text}"))
+                .unwrap_err()
+                .to_string();
             assert!(
-                error.starts_with("line 3 has a quotation mark that is not closed"),
-                "{error}"
+                error.starts_with("line 4 has a quotation mark that is not closed"),
+                "{text}: {error}"
             );
         }
     }

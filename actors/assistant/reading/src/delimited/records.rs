@@ -1,36 +1,42 @@
 //! The records of a CSV text. Pure.
 //!
 //! A cell in quotation marks may have several lines (RFC 4180). So a mark that is never closed would take the following rows into
-//! its cell, and their amounts out of every sum.
+//! its cell, and their amounts out of every sum. The parser of the `csv` crate reports no such fault. It is
+//! called cell by cell, which shows how each was written.
+
+use csv_core::{ReadFieldResult, Reader, ReaderBuilder};
 
 use crate::ReadError;
-use crate::tables::values::is_value;
-
-/// Lines that a remark names.
-const LINES_NAMED_MAX: usize = 5;
 
 pub struct Records<'a> {
+    parser: Reader,
+    /// Where the parser writes the pieces of a cell.
+    buffer: [u8; 1024],
     rest: &'a str,
     pub separator: char,
     /// The number of the line with which `rest` begins.
     line: usize,
-    /// How many cells most rows have, and how many the last one had.
-    widths: [usize; 2],
-    /// The first lines with a mark that is not closed.
-    open_lines: Vec<usize>,
-    /// The first line with a cell whose lines may be rows.
-    doubtful_line: Option<usize>,
+    /// A sentence about the first cell that spans lines. Two stray marks look the same.
+    pub remark: Option<String>,
+}
+
+struct Cell<'a> {
+    value: String,
+    /// With its quotation marks, and the separator or line end behind it.
+    written: &'a str,
+    ends_record: bool,
 }
 
 impl<'a> Records<'a> {
-    pub fn new(text: &'a str, separator: char, first_line: usize, width: usize) -> Self {
+    /// `separator` is ASCII.
+    pub fn new(text: &'a str, separator: char, first_line: usize) -> Self {
         Self {
+            parser: ReaderBuilder::new().delimiter(separator as u8).build(),
+            buffer: [0; 1024],
             rest: text,
             separator,
             line: first_line,
-            widths: [width; 2],
-            open_lines: Vec::new(),
-            doubtful_line: None,
+            remark: None,
         }
     }
 
@@ -40,188 +46,86 @@ impl<'a> Records<'a> {
             return Ok(None);
         }
         let mut cells = Vec::new();
-        let mut rest = self.rest;
-        let mut unclear_line = None;
-        let is_empty = rest.starts_with('\n');
-        while !is_empty && (cells.is_empty() || rest.starts_with(self.separator)) {
-            let text = &rest[usize::from(!cells.is_empty())..];
-            let (cell, behind) = match cell_of(text, self.separator) {
-                Ok((cell, behind)) if !cell.contains('\n') => (cell, behind),
-                Ok((cell, behind)) if !self.has_rows(&cells, text, behind) => (cell, behind),
-                found => {
-                    let recovered = unclear_line.is_none().then(|| self.recovered(cells.len(), text));
-                    if let Some((others, behind)) = recovered.flatten() {
-                        cells.extend(others);
-                        rest = behind;
-                        break;
-                    }
-                    let line = *unclear_line.get_or_insert(self.line);
-                    let inner = found.err().and_then(|inner| self.with_inner_marks(inner));
-                    inner.ok_or_else(|| refusal(line))?
-                }
-            };
-            self.line += cell.matches('\n').count();
-            cells.push(cell);
-            rest = behind;
+        // The parser would skip the line, which may end a table.
+        if let Some(rest) = self.rest.strip_prefix('\n') {
+            (self.rest, self.line) = (rest, self.line + 1);
+            return Ok(Some(cells));
         }
-        if let Some(line) = unclear_line
-            && !self.is_row(cells.len())
-        {
-            return Err(refusal(line));
-        }
-        if cells.len() > 1 {
-            self.widths[1] = cells.len();
-        }
-        (self.rest, self.line) = (rest.strip_prefix('\n').unwrap_or(rest), self.line + 1);
-        Ok(Some(cells))
-    }
-
-    /// Sentences about the quotation marks of the records that were read.
-    pub fn remarks(&self) -> impl Iterator<Item = String> {
-        let lines: Vec<String> = self.open_lines.iter().map(usize::to_string).collect();
-        let open = match lines.as_slice() {
-            [] => None,
-            [line] => Some(format!(
-                "Line {line} has a quotation mark that is not closed; the line was read as one row."
-            )),
-            _ => Some(format!(
-                "Some lines have a quotation mark that is not closed, such as lines {}; each was read as one row.",
-                lines.join(", ")
-            )),
-        };
-        let doubtful = self.doubtful_line.map(|line| {
-            format!(
-                "The quotation mark in line {line} joins lines that may be rows; they were read as one cell."
-            )
-        });
-        open.into_iter().chain(doubtful)
-    }
-
-    fn is_row(&self, width: usize) -> bool {
-        width == self.widths[1] || (width == self.widths[0] && width > 1)
-    }
-
-    /// Whether the lines of a cell are rows of the table, with numbers or dates in one column. Then a mark for inches or for "ditto" closed
-    /// it. The cell begins `text`, and ends before `behind`.
-    fn has_rows(&mut self, before: &[String], text: &str, behind: &str) -> bool {
-        let mut lines = text[..text.len() - behind.len() + first_line(behind).len()].lines();
-        let first = cells_of_line(lines.next().unwrap_or_default(), self.separator);
-        if !self.is_row(before.len() + first.len()) || before.len() + first.len() == 1 {
-            return false;
-        }
-        let mut have_values: Vec<bool> = before.iter().chain(&first).map(|cell| is_value(cell)).collect();
-        let are_words = !have_values.contains(&true);
-        let mut rows = 0;
-        let mut others = 0;
-        for line in lines.filter(|line| !line.is_empty()) {
-            let cells = cells_of_line(line, self.separator);
-            if !self.is_row(cells.len()) {
-                others += 1;
-                continue;
+        loop {
+            let (cell, line) = (self.read_cell(), self.line);
+            if has_open_mark(cell.written, self.separator) {
+                return Err(ReadError::Unclear(format!(
+                    "line {line} has a quotation mark that is not closed, so its cells cannot be told apart. Close or remove the mark"
+                )));
             }
-            rows += 1;
-            for (has_values, cell) in have_values.iter_mut().zip(&cells) {
-                *has_values &= is_value(cell);
+            self.line += cell.value.matches('\n').count();
+            if self.line > line && self.remark.is_none() {
+                let (column, last_line) = (cells.len() + 1, self.line);
+                self.remark = Some(format!(
+                    "The first cell that spans lines is in column {column}, from line {line} to line {last_line}. If these \
+                     lines are rows, remove its quotation marks."
+                ));
+            }
+            cells.push(cell.value);
+            if cell.ends_record {
+                self.line += 1;
+                return Ok(Some(cells));
             }
         }
-        let has_values = rows > 0 && have_values.contains(&true);
-        if (has_values && others > 0) || (are_words && rows > 0 && others == 0) {
-            self.doubtful_line.get_or_insert(self.line);
-        }
-        has_values && others == 0
     }
 
-    /// The remaining cells of a line in which a mark is not closed, if these complete a row and another row follows.
-    fn recovered(&mut self, cells_before: usize, text: &'a str) -> Option<(Vec<String>, &'a str)> {
-        let (line, behind) = text.split_at(first_line(text).len());
-        let apart = cells_of_line(line, self.separator);
-        let cells = if self.is_row(cells_before + apart.len()) || apart.len() == 1 {
-            apart
-        } else if self.is_row(cells_before + 1) {
-            vec![line.trim_start().trim_start_matches('"').to_owned()]
-        } else {
-            return None;
+    /// How many cells each line has if it stands for itself.
+    pub fn widths(lines: &[&'a str], separator: char) -> Vec<usize> {
+        let mut records = Self::new("", separator, 1);
+        let width = |line: &&'a str| {
+            records.parser.reset();
+            records.rest = line;
+            let mut cells = 1;
+            while !records.read_cell().ends_record {
+                cells += 1;
+            }
+            cells
         };
-        // Else the next line may continue the cell.
-        let next = first_line(behind.trim_start_matches('\n'));
-        let is_closed_in_line = line.matches('"').count() > 1 && self.is_row(cells_before + cells.len());
-        if !is_closed_in_line && !next.is_empty() && !self.is_row(cells_of_line(next, self.separator).len()) {
-            return None;
+        lines.iter().map(width).collect()
+    }
+
+    fn read_cell(&mut self) -> Cell<'a> {
+        // People write `a, "b, c"`, but the parser takes a mark behind a space for text.
+        let unpadded = self.rest.trim_start_matches(' ');
+        if self.separator != ' ' && unpadded.starts_with('"') {
+            self.rest = unpadded;
         }
-        if self.open_lines.len() < LINES_NAMED_MAX {
-            self.open_lines.push(self.line);
+        let mut value = Vec::new();
+        let mut end = 0;
+        let ends_record = loop {
+            let input = &self.rest.as_bytes()[end..];
+            let (result, read, written) = self.parser.read_field(input, &mut self.buffer);
+            end += read;
+            value.extend_from_slice(&self.buffer[..written]);
+            match result {
+                ReadFieldResult::InputEmpty | ReadFieldResult::OutputFull => {}
+                ReadFieldResult::Field { record_end } => break record_end,
+                ReadFieldResult::End => break true,
+            }
+        };
+        let (written, rest) = self.rest.split_at(end);
+        self.rest = rest;
+        Cell {
+            value: String::from_utf8_lossy(&value).into_owned(),
+            written,
+            ends_record,
         }
-        Some((cells, behind))
-    }
-
-    /// A cell whose marks within were not doubled, unless one of its lines is a row. `inner` begins behind the opening mark.
-    fn with_inner_marks(&self, inner: &'a str) -> Option<(String, &'a str)> {
-        let mut marks = inner.match_indices('"');
-        let (end, behind) =
-            marks.find_map(|(at, _)| Some((at, behind_cell(&inner[at + 1..], self.separator)?)))?;
-        let mut lines = inner[..end].lines().skip(1);
-        let has_row = lines.any(|line| self.is_row(cells_of_line(line, self.separator).len()));
-        (!has_row).then(|| (inner[..end].to_owned(), behind))
     }
 }
 
-fn refusal(line: usize) -> ReadError {
-    ReadError::Unclear(format!(
-        "line {line} has a quotation mark that is not closed, so its cells cannot be told apart. Close or remove the mark"
-    ))
-}
-
-/// The cells of a line that stands for itself. A mark that it does not close is left out.
-pub fn cells_of_line(line: &str, separator: char) -> Vec<String> {
-    let mut cells = Vec::new();
-    let mut rest = Some(line);
-    while let Some(text) = rest {
-        let (cell, behind) = cell_of(text, separator).unwrap_or_else(|inner| unquoted(inner, separator));
-        cells.push(cell);
-        rest = behind.strip_prefix(separator);
-    }
-    cells
-}
-
-/// The cell with which a text begins, and the text from the separator or line end behind it.
-///
-/// # Errors
-/// The text behind a mark that is not closed.
-fn cell_of(text: &str, separator: char) -> Result<(String, &str), &str> {
-    let Some(inner) = without_padding(text, separator).strip_prefix('"') else {
-        return Ok(unquoted(text, separator));
+/// Whether a cell begins with a mark that it does not close. A mark that opens a later cell closes nothing.
+fn has_open_mark(written: &str, separator: char) -> bool {
+    let Some(inner) = written.strip_prefix('"') else {
+        return false;
     };
-    let mut end = inner.find('"').ok_or(inner)?;
-    while let Some(rest) = inner[end..].strip_prefix("\"\"") {
-        end += 2 + rest.find('"').ok_or(inner)?;
-    }
-    let quoted = &inner[..end];
-    let rest = &inner[end + 1..];
-    let (more, behind) = match behind_cell(rest, separator) {
-        Some(behind) => (String::new(), behind),
-        // This mark opens another cell.
-        None if quoted.contains('\n') || quoted.ends_with(separator) => return Err(inner),
-        // `"Navy" blue`
-        None => unquoted(rest, separator),
-    };
-    Ok((quoted.replace("\"\"", "\"") + &more, behind))
-}
-
-fn unquoted(text: &str, separator: char) -> (String, &str) {
-    let (cell, behind) = text.split_at(text.find([separator, '\n']).unwrap_or(text.len()));
-    (cell.to_owned(), behind)
-}
-
-/// The text behind a mark, if the cell ends there.
-fn behind_cell(text: &str, separator: char) -> Option<&str> {
-    let text = without_padding(text, separator);
-    (text.is_empty() || text.starts_with([separator, '\n'])).then_some(text)
-}
-
-fn without_padding(text: &str, separator: char) -> &str {
-    text.trim_start_matches(|letter| letter == ' ' && letter != separator)
-}
-
-fn first_line(text: &str) -> &str {
-    text.split('\n').next().unwrap_or_default()
+    let inner = inner.replace("\"\"", "'");
+    inner.split_once('"').is_none_or(|(quoted, behind)| {
+        let goes_on = !behind.trim_matches([' ', '\n', separator]).is_empty();
+        goes_on && (quoted.contains('\n') || quoted.trim_end_matches(' ').ends_with(separator))
+    })
 }

@@ -3,6 +3,7 @@
 mod container;
 
 use image::ImageFormat;
+use troupe_protocol::media_type::{self, essence};
 
 use self::container::Found;
 use super::charset;
@@ -109,9 +110,9 @@ impl Content {
             (Ok(format), _) if format.reading_enabled() => Self::Picture(format),
             (_, Some(is)) => Self::Other(is),
             _ if has_encoding => Self::Text,
-            _ if 2 * head.iter().filter(|byte| matches!(byte, b' '..=b'~')).count() > head.len() => {
-                Self::Other("text with many control characters: name its encoding to read it as text")
-            }
+            _ if is_mostly_ascii(head) => Self::Other(
+                "text with many control characters, or UTF-16 without a byte order mark: name its encoding to read it as text",
+            ),
             _ => Self::Other("in an unknown format"),
         }
     }
@@ -128,6 +129,12 @@ impl Content {
             Self::Other(is) => is,
         }
     }
+}
+
+/// Whether most bytes are printable, apart from zeros.
+fn is_mostly_ascii(head: &[u8]) -> bool {
+    let printable = head.iter().filter(|byte| matches!(byte, b' '..=b'~')).count();
+    2 * printable > head.iter().filter(|byte| **byte != 0).count()
 }
 
 const DOCX: &str = "application/vnd.openxmlformats-officedocument.wordprocessingml.document";
@@ -297,12 +304,6 @@ fn is_tab_separated(file: &[u8], encoding: Option<&str>) -> bool {
     first > 0 && tabs.len() > 1 && !whole.starts_with('\t') && tabs.iter().all(|count| *count == first)
 }
 
-/// Without parameters, in lower case.
-fn essence(media_type: &str) -> String {
-    let essence = media_type.split(';').next().unwrap_or_default();
-    essence.trim().to_ascii_lowercase()
-}
-
 /// Media types that do not identify a file. Windows declares CSV files as workbooks, and rich text as Word files.
 fn is_empty_word(said: &str) -> bool {
     matches!(
@@ -316,19 +317,9 @@ fn is_empty_word(said: &str) -> bool {
     )
 }
 
-/// The standard name of the encoding that a media type declares. "us-ascii" is the default of many programs, and says nothing.
-pub fn charset_of(media_type: &str) -> Option<&'static str> {
-    let mut parameters = media_type
-        .split(';')
-        .skip(1)
-        .filter_map(|parameter| parameter.split_once('='));
-    let (_, label) = parameters.find(|(name, _)| name.trim().eq_ignore_ascii_case("charset"))?;
-    let label = label.trim().trim_matches('"');
-    if !label.eq_ignore_ascii_case("us-ascii") {
-        charset::encoding_named(label)
-    } else {
-        None
-    }
+/// The standard name of the encoding that a media type declares.
+pub fn charset_of(said: &str) -> Option<&'static str> {
+    charset::encoding_named(&media_type::charset(said)?)
 }
 
 #[cfg(test)]
@@ -351,7 +342,7 @@ mod tests {
         assert_eq!(of("a.csv", None, b"a,b"), Kind::Csv);
         assert_eq!(of("cars.txt", None, b"BMW and others"), Kind::Text);
         assert_eq!(of("page", None, b" <!DOCTYPE html><p>x"), Kind::Html);
-        assert_eq!(of("report.xls", None, b"<\0h\0t\0m\0l\0>\0"), Kind::Html);
+        assert_eq!(of("report.xls", None, b"\xFF\xFE<\0h\0t\0m\0l\0>\0"), Kind::Html);
         assert_eq!(of("main.rs", None, b"fn main() {}"), Kind::Text);
         assert_eq!(of("x", None, b"PK\x03\x04..word/document.xml"), Kind::Docx);
         assert_eq!(of("x", None, b"PK\x03\x04..xl\\workbook.xml"), Kind::Xlsx);

@@ -294,7 +294,7 @@ mod tests {
     fn bound(name: &str, csv: &str) -> Bound {
         Bound {
             name: name.to_owned(),
-            database: Arc::new(Database::of(&as_markdown(csv).unwrap()).unwrap()),
+            database: Arc::new(Database::of(&as_markdown(csv).unwrap().0).unwrap()),
             number: 0,
         }
     }

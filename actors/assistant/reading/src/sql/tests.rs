@@ -115,7 +115,7 @@ fn typed_text_is_no_remark() {
 }
 
 fn csv(text: &str) -> Bound {
-    table(&crate::as_markdown(text).unwrap())
+    table(&crate::as_markdown(text).unwrap().0)
 }
 
 #[test]

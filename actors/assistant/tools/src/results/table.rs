@@ -5,12 +5,13 @@ use std::collections::{HashMap, HashSet};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Map, Value};
-use troupe_protocol::text::{shortened, spreadsheet_text};
+use troupe_protocol::media_type::essence;
+use troupe_protocol::text::{BYTE_ORDER_MARK, shortened, spreadsheet_text, without_byte_order_mark};
 use troupe_reading::sql::database::Layout;
 use troupe_reading::tables::blocks::{Block, blocks};
 use troupe_reading::tables::markdown::{cells, push_row, push_rule};
 use troupe_reading::tables::remarks::{Remark, before_remarks, disarm};
-use troupe_reading::{Kind, Part};
+use troupe_reading::{Kind, Part, ReadError, is_unicode};
 
 use super::{data, is_error};
 
@@ -22,7 +23,6 @@ const TITLES_MAX: usize = 2;
 const NAME_BYTES_MAX: usize = 100;
 /// Length of the note with the fields beside the rows.
 const FIELDS_CHARS_MAX: usize = 600;
-const BYTE_ORDER_MARK: &str = "\u{feff}";
 const TRUNCATED: &str = "The result is truncated: it has only the first rows of its source.";
 const BOOLEANS: &str = "true and false are 1 and 0.";
 
@@ -50,19 +50,27 @@ enum OriginalCells {
 impl TableText {
     /// `value` is the value of the result.
     pub fn of(result: &Value, value: &Value) -> Option<Self> {
+        Self::read(result, value).ok().flatten()
+    }
+
+    /// As [`of`](Self::of), but tells a broken table from none.
+    ///
+    /// # Errors
+    /// When the result is CSV with a quotation mark that is not closed.
+    pub fn read(result: &Value, value: &Value) -> Result<Option<Self>, ReadError> {
         // A guard leaves only the first rows.
         if is_error(result) || data::link_of_guard(result).is_some() {
-            return None;
+            return Ok(None);
         }
         let mut files: Vec<Vec<u8>> = data::blocks(result).iter().filter_map(csv_file).collect();
-        match value {
-            _ if files.len() == 1 => Self::of_csv(files.pop()?),
+        Ok(match value {
+            _ if files.len() == 1 => Some(Self::of_csv(files.remove(0))?),
             _ if !files.is_empty() || data::has_files(result) => None,
             Value::Array(items) => Self::of_objects(items),
             Value::Object(members) => Self::of_members(members),
-            Value::String(text) => Self::of_text(text),
+            Value::String(text) => Self::of_text(text)?,
             _ => None,
-        }
+        })
     }
 
     /// The line with the names of the columns and the lines of the rows, if there is exactly one table.
@@ -97,42 +105,43 @@ impl TableText {
         written.ok().map(|(file, _)| file)
     }
 
-    fn of_text(text: &str) -> Option<Self> {
+    fn of_text(text: &str) -> Result<Option<Self>, ReadError> {
         if text.starts_with('{') {
             let lines = text.lines().filter(|line| !line.trim().is_empty());
             let items: Result<Vec<Value>, _> = lines.map(serde_json::from_str).collect();
-            return Self::of_objects(&items.ok()?);
+            return Ok(items.ok().and_then(|items| Self::of_objects(&items)));
         }
         if [b',', b'\t', b';']
             .into_iter()
             .any(|separator| is_csv(text, separator))
         {
-            return Self::of_csv(text.as_bytes().to_vec());
+            return Self::of_csv(text.as_bytes().to_vec()).map(Some);
         }
-        text.contains("\n|").then(|| {
+        Ok(text.contains("\n|").then(|| {
             let mut markdown = text.to_owned();
             disarm(&mut markdown);
             Self {
                 markdown,
                 ..Self::default()
             }
-        })
+        }))
     }
 
-    fn of_csv(file: Vec<u8>) -> Option<Self> {
+    fn of_csv(file: Vec<u8>) -> Result<Self, ReadError> {
         let mut table = Self {
             original: String::from_utf8(file.clone()).map_or(OriginalCells::Markdown, OriginalCells::Csv),
             ..Self::default()
         };
-        let read = troupe_reading::read(Kind::Csv, None, file, &mut |part| {
+        troupe_reading::read(Kind::Csv, None, file, &mut |part| {
             match part {
                 Part::Text(text) => table.markdown.push_str(&text),
                 Part::Remark(remark) => table.notes.push(remark),
+                Part::Encoding(name) if !is_unicode(&name) => table.notes.push(format!("Read as {name}.")),
                 _ => {}
             }
             Ok(())
-        });
-        read.ok().map(|()| table)
+        })?;
+        Ok(table)
     }
 
     /// An object with `columns` and `rows`, or with one list of objects.
@@ -263,7 +272,7 @@ fn cell_of(value: &Value) -> String {
 
 /// A CSV file in which text stays text, and the number of cells that were changed for this.
 pub fn for_spreadsheets(text: &str) -> Result<(Vec<u8>, usize), csv::Error> {
-    let text = text.trim_start_matches(BYTE_ORDER_MARK);
+    let text = without_byte_order_mark(text);
     let separator = troupe_reading::separator_of(text) as u8;
     let mut reader = csv::ReaderBuilder::new()
         .delimiter(separator)
@@ -313,8 +322,8 @@ fn csv_cell(cell: &str) -> String {
 /// The content of a block that is an embedded CSV file.
 fn csv_file(block: &Value) -> Option<Vec<u8>> {
     let resource = &block["resource"];
-    let media_type = resource["mimeType"].as_str()?.split(';').next()?;
-    if !matches!(media_type, "text/csv" | "text/tab-separated-values") {
+    let media_type = essence(resource["mimeType"].as_str()?);
+    if !matches!(media_type.as_str(), "text/csv" | "text/tab-separated-values") {
         return None;
     }
     match resource["text"].as_str() {
@@ -396,6 +405,14 @@ mod tests {
                 "{text}"
             );
         }
+    }
+
+    #[test]
+    fn an_open_quotation_mark_is_refused_with_its_line() {
+        let text = "port,fee\nKiel,2\nRiga,4\nOslo,\"5\nBergen,6\n";
+        let result = json!({ "content": [{ "type": "text", "text": text }] });
+        let error = TableText::read(&result, &data::value_of(&result)).unwrap_err();
+        assert!(error.to_string().starts_with("line 4 "), "{error}");
     }
 
     #[test]

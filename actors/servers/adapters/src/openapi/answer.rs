@@ -10,11 +10,11 @@ use reqwest::header::{CONTENT_TYPE, LOCATION};
 use secrecy::ExposeSecret;
 use serde_json::{Value, json};
 use troupe_outbound::content_coding;
+use troupe_protocol::{media_type::essence, text::decode_body};
 
-use super::charset::{decoded, is_text};
 use super::request::encoded;
 use super::security::Credential;
-use super::tool::essence;
+use super::tool::is_text;
 
 /// Headers that name a new resource, further pages or a pause. Few documents declare them.
 const USUAL_HEADERS: [&str; 10] = [
@@ -125,7 +125,7 @@ async fn result_of_body(response: Response, bytes_max: usize, headers: &[String]
     }
     address.set_query(None);
     let media_type = content_type.as_deref().map(essence).unwrap_or_default();
-    let text = || decoded(&body, content_type.as_deref());
+    let text = || decode_body(&body, content_type.as_deref());
     if !status.is_success() {
         let said = text();
         let said = said.trim();

@@ -9,13 +9,13 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
+use troupe_protocol::media_type::essence;
 
-use super::charset::is_text;
 use super::document::Document;
 use super::names::free_argument;
 use super::schema::{Schemas, is_bytes};
 use super::style::{ParameterLocation, ParameterStyle};
-use super::tool::{Arguments, describe, essence};
+use super::tool::{Arguments, describe, is_text};
 
 /// Fields of a form.
 const FIELDS_MAX: usize = 500;

@@ -3,6 +3,7 @@
 use percent_encoding::percent_decode_str;
 use serde_json::{Map, Value, json};
 use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::text::without_byte_order_mark;
 use url::Url;
 
 use super::parse::parse;
@@ -188,7 +189,7 @@ pub(super) fn value_of(text: &str) -> Result<Value, DocumentError> {
     if text.len() > DOCUMENT_BYTES_MAX {
         return Err(DocumentError::TooLarge(text.len()));
     }
-    let text = text.trim_start_matches('\u{feff}').trim_start();
+    let text = without_byte_order_mark(text).trim_start();
     let is_html = text.get(..9).is_some_and(|start| {
         start.eq_ignore_ascii_case("<!doctype") || start.to_ascii_lowercase().starts_with("<html")
     });

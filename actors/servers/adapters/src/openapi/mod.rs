@@ -3,7 +3,7 @@
 //!
 //! # Layout
 //! - `prepare`: a document that a user registers, fetched, completed and checked
-//!   - `charset`, `parse`: bytes as text, JSON and YAML as a value
+//!   - `parse`: JSON and YAML as a value
 //!   - `bundle`: the files to which a document refers, in one document
 //!   - `swagger`: Swagger 2.0 as OpenAPI 3.0
 //! - `storage`: the documents of registered servers, replicated
@@ -23,7 +23,6 @@
 mod answer;
 mod body;
 mod bundle;
-mod charset;
 mod document;
 mod keywords;
 mod names;
@@ -42,7 +41,6 @@ mod tool;
 
 pub use answer::error_status;
 pub(crate) use answer::{failed, text_block};
-pub use charset::decoded;
 pub use document::{DOCUMENT_BYTES_MAX, Document, DocumentError};
 pub(crate) use names::free_name;
 pub use parse::value_of_yaml;

@@ -10,12 +10,12 @@ use serde_json::Value;
 use troupe_outbound::caller_name;
 use troupe_outbound::http_client::{self, NotFetched, describe};
 use troupe_protocol::server::OpenApiSource;
+use troupe_protocol::text::{decode_body, without_byte_order_mark};
 use troupe_runtime::Deadline;
 use troupe_runtime::blocking;
 use url::Url;
 
 use super::bundle::bundle;
-use super::charset::decoded;
 use super::document::{DOCUMENT_BYTES_MAX, Document, DocumentError, SpecVersion, checked_base, value_of};
 use super::security::{Credentials, takes_credential};
 use super::server::{OpenApiAccess, OpenApiServer};
@@ -127,7 +127,7 @@ where
     let is_whole =
         version == SpecVersion::OpenApi3 && text.len() <= STORED_WHOLE_BYTES_MAX && !bundled.has_files;
     if is_whole {
-        let text = text.trim_start_matches('\u{feff}').to_owned();
+        let text = without_byte_order_mark(&text).to_owned();
         return Ok((text, bundled.notes));
     }
     let writing = blocking(move || {
@@ -329,6 +329,6 @@ impl DocumentFetcher<'_> {
             .and_then(|value| value.to_str().ok());
         let content_type = content_type.map(str::to_owned);
         let body = http_client::body_of(response, DOCUMENT_BYTES_MAX).await?;
-        Ok((decoded(&body, content_type.as_deref()), from))
+        Ok((decode_body(&body, content_type.as_deref()), from))
     }
 }

@@ -444,10 +444,22 @@ fn descriptor(
     })
 }
 
-/// A media type without its parameters.
-pub(super) fn essence(media_type: &str) -> String {
-    let essence = media_type.split(';').next().unwrap_or_default();
-    essence.trim().to_ascii_lowercase()
+/// Whether a media type without parameters is one of texts.
+pub(super) fn is_text(media_type: &str) -> bool {
+    let subtype = media_type.rsplit(['/', '+']).next().unwrap_or_default();
+    let subtype = subtype.trim_start_matches("x-");
+    media_type.starts_with("text/")
+        || [
+            "json",
+            "ndjson",
+            "xml",
+            "yaml",
+            "javascript",
+            "csv",
+            "graphql",
+            "www-form-urlencoded",
+        ]
+        .contains(&subtype)
 }
 
 /// Puts a description into a schema, in place of the schema's own.

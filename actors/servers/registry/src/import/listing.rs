@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use troupe_protocol::server::{OfficialStatus, ServerJson};
+use troupe_protocol::text::without_byte_order_mark;
 
 use super::server_json::{self, REGISTRY_META};
 use super::{catalog, checked, legacy_registry, text};
@@ -68,7 +69,7 @@ impl ListedVersion {
 /// # Errors
 /// Where the syntax is wrong.
 pub fn entries_in(content: &str) -> Result<Vec<Value>, String> {
-    let content = content.trim_start_matches('\u{feff}');
+    let content = without_byte_order_mark(content);
     let lines: Result<Vec<Value>, _> = serde_json::Deserializer::from_str(content).into_iter().collect();
     let is_json = |line: &str| line.trim().is_empty() || serde_json::from_str::<Value>(line).is_ok();
     let documents = lines.or_else(|_| text::parse(content).map(|value| vec![value]));

@@ -32,6 +32,7 @@ use troupe_protocol::server::{
     AdvertisedTool, Fault, ImportFormat, ImportSource, OfficialStatus, RawJson, RejectedImport, ServerJson,
     ServerName,
 };
+use troupe_protocol::text::without_byte_order_mark;
 
 use crate::draft::DraftTransport;
 use crate::draft::missing::MissingValue;
@@ -123,7 +124,7 @@ impl ParsedImport {
 }
 
 pub(crate) fn read(source: &ImportSource, context: &ImportContext) -> Result<ParsedImport, RegistryError> {
-    let content = source.content.trim_start_matches('\u{feff}');
+    let content = without_byte_order_mark(&source.content);
     if content.trim().is_empty() {
         return Err(RegistryError::import("the file is empty"));
     }

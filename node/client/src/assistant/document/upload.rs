@@ -17,14 +17,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(150);
 /// Timeout for reading a document.
 const READ_TIMEOUT: Duration = Duration::from_secs(3_600);
 
-/// Prints a guessed encoding that may be wrong, and the notes.
+/// Prints how a document was read.
 pub fn print_notes(document: &Document, output: Output) {
-    let is_doubtful =
-        |name: &&String| !name.to_uppercase().starts_with("UTF") && !document.media_type.contains("charset=");
-    let guess = document.encoding.as_ref().filter(is_doubtful).map(|name| {
-        format!("Read as {name}. If letters are wrong, name the encoding: `troupe document add FILE --encoding NAME`.")
-    });
-    for note in guess.iter().chain(&document.notes) {
+    for note in &document.notes {
         output.note(&format!("{}: {note}", label(document)));
     }
 }

@@ -1,7 +1,7 @@
 //! The command that a client starts to reach the node that the flags name.
 
 use std::{
-    env, fs,
+    env,
     io::ErrorKind,
     path::{self, Path, PathBuf},
 };
@@ -57,7 +57,7 @@ fn key_of_data_folder(target: &Target) -> Result<Option<String>, CliError> {
         None if target.node.is_none() => data_dir_default()?,
         None => return Ok(None),
     };
-    match fs::read_to_string(folder.join(ADMIN_KEY_FILE)) {
+    match troupe_machine::read_text(folder.join(ADMIN_KEY_FILE)) {
         Ok(key) => Ok(Some(key.trim().to_owned())),
         Err(error) if error.kind() == ErrorKind::PermissionDenied && target.key.is_none() => {
             Err(CliError::NoKey(format!(

@@ -13,9 +13,10 @@ use troupe_protocol::server::catalog::{
     Catalog, CatalogEntryDetail, InstallRequest, NewCatalog, OFFICIAL_REGISTRY, VersionCheck,
 };
 use troupe_protocol::server::recipe::BUILTIN_CATALOG;
+use troupe_protocol::text::decode_unicode;
 use troupe_protocol::text::escaped;
 
-use super::server::{decoded, read_input};
+use super::server::read_input;
 use crate::access;
 use crate::client::Client;
 use crate::error::CliError;
@@ -296,5 +297,5 @@ fn read_file(file: &Path) -> Result<String, CliError> {
     std::fs::File::open(file)
         .and_then(unpack)
         .map_err(|error| failed(error.to_string()))?;
-    decoded(&bytes).ok_or_else(|| failed("the content is not UTF-8 or UTF-16 text".to_owned()))
+    decode_unicode(&bytes).map_err(|error| failed(error.to_string()))
 }

@@ -19,7 +19,7 @@ use tokio::{io::AsyncWriteExt, sync::mpsc};
 use tokio_stream::wrappers::ReceiverStream;
 use troupe_backup::{BackupOptions, RestoreRequest, RestoreSummary};
 use troupe_cluster::propagation::{IndexChange, note_index_change};
-use troupe_config::read_key_file;
+use troupe_config::read_passphrase_file;
 use troupe_edge::{ApiError, ApiQuery, ApiResult, Caller};
 use troupe_identity::access::RenamedKey;
 use troupe_protocol::{
@@ -207,9 +207,9 @@ fn own_passphrases(state: &ApiState) -> Vec<BackupKey> {
         ("backup.passphrase_file", &state.config.backup.passphrase_file),
     ];
     let mut keys = Vec::new();
-    for (setting, file) in settings {
-        match read_key_file(setting, file) {
-            Ok(passphrase) => keys.extend(passphrase.map(BackupKey::Passphrase)),
+    for (setting, file) in settings.into_iter().filter(|(_, file)| !file.is_empty()) {
+        match read_passphrase_file(setting, file) {
+            Ok(passphrase) => keys.push(BackupKey::Passphrase(passphrase)),
             Err(error) => {
                 tracing::warn!(%error, "cannot read the passphrase file; the restore continues without this passphrase")
             }

@@ -8,6 +8,7 @@ use std::{
 
 use secrecy::{ExposeSecret, SecretString};
 use troupe_config::{ConfigError, TlsConfig, read_secret_file};
+use troupe_protocol::text::decode_body;
 use troupe_runtime::Tick;
 use troupe_runtime::blocking;
 use troupe_runtime::clock;
@@ -50,6 +51,9 @@ impl CertificateFiles {
         let chain = fs::read(file).map_err(|error| {
             ConfigError::Conflict(format!("cannot read {file} (edge.tls.certificate_file): {error}"))
         })?;
+        // A byte order mark would hide the first certificate. Text between certificates may have any
+        // encoding.
+        let chain = decode_body(&chain, None).into_bytes();
         let key = read_secret_file("edge.tls.key_file", &self.0.key_file)?;
         Ok(FileContents { chain, key })
     }

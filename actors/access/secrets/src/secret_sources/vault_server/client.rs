@@ -11,6 +11,7 @@ use serde::Deserialize;
 use troupe_outbound::http_client;
 use troupe_outbound::http_client::{body_of, describe};
 use troupe_protocol::retry::{Backoff, retry_after};
+use troupe_protocol::text::decode_body;
 use troupe_runtime::Deadline;
 use zeroize::Zeroizing;
 
@@ -109,8 +110,8 @@ impl VaultClient {
                 )
             };
             let pem = fs::read(file).map_err(|error| unusable(error.to_string()))?;
-            let certificates =
-                Certificate::from_pem_bundle(&pem).map_err(|error| unusable(error.to_string()))?;
+            let certificates = Certificate::from_pem_bundle(decode_body(&pem, None).as_bytes())
+                .map_err(|error| unusable(error.to_string()))?;
             if certificates.is_empty() {
                 return Err(unusable(
                     "the file contains no certificate in PEM format".to_owned(),

@@ -8,6 +8,7 @@ use std::path::Path;
 use secrecy::{ExposeSecret, SecretString};
 use serde::Deserialize;
 use serde_json::Value;
+use troupe_protocol::text::decode_unicode;
 
 use super::BundleProgram;
 
@@ -80,8 +81,9 @@ struct Template {
 
 impl Manifest {
     pub fn read(text: &[u8]) -> Result<Self, String> {
-        let text = text.strip_prefix(b"\xef\xbb\xbf").unwrap_or(text);
-        serde_json::from_slice(text).map_err(|error| format!("{FILE} of the bundle is invalid ({error})"))
+        let invalid = |reason: String| format!("{FILE} of the bundle is invalid ({reason})");
+        let text = decode_unicode(text).map_err(|error| invalid(error.to_string()))?;
+        serde_json::from_str(&text).map_err(|error| invalid(error.to_string()))
     }
 
     /// The program to start, with the settings that `given` has.

@@ -4,6 +4,7 @@ use std::time::{Duration, SystemTime};
 
 use futures::TryStreamExt;
 use reqwest::header::{HeaderMap, HeaderValue, WWW_AUTHENTICATE};
+use troupe_protocol::media_type;
 use troupe_protocol::retry::retry_after;
 use url::Url;
 
@@ -24,23 +25,15 @@ pub(super) enum BodyKind {
 
 /// The type that the response declares for its body.
 pub(super) fn body_of(response: &Response) -> BodyKind {
-    let value = response.header("content-type").unwrap_or_default();
-    let essence = value
-        .split(|byte| *byte == b';')
-        .next()
-        .unwrap_or_default()
-        .trim_ascii();
-    let ends_with = |suffix: &[u8]| {
-        let at = essence.len().checked_sub(suffix.len());
-        at.and_then(|at| essence.get(at..))
-            .is_some_and(|end| end.eq_ignore_ascii_case(suffix))
-    };
-    if essence.eq_ignore_ascii_case(b"application/json") || ends_with(b"+json") {
-        BodyKind::Json
-    } else if essence.eq_ignore_ascii_case(b"text/event-stream") {
-        BodyKind::Events
-    } else {
-        BodyKind::Other
+    match response.header("content-type").unwrap_or_default() {
+        // Parsing allocates, so the usual spellings are compared first.
+        b"application/json" | b"application/json; charset=utf-8" => BodyKind::Json,
+        b"text/event-stream" | b"text/event-stream; charset=utf-8" => BodyKind::Events,
+        other => match media_type::parse(&String::from_utf8_lossy(other)) {
+            Some(declared) if media_type::is_json(&declared) => BodyKind::Json,
+            Some(declared) if declared.essence_str() == "text/event-stream" => BodyKind::Events,
+            _ => BodyKind::Other,
+        },
     }
 }
 

@@ -23,6 +23,7 @@ impl SyncPass<'_> {
         } = *self.mirror;
         let plan = &self.outcome.plan;
         let mut paths = plan.unchanged.clone();
+        let unchanged_count = paths.len();
         if !args.dry_run {
             paths.extend(
                 plan.add
@@ -54,6 +55,8 @@ impl SyncPass<'_> {
                 {
                     return Err(error);
                 }
+            } else if done >= unchanged_count {
+                upload::print_notes(&document, output);
             }
             if let Some(earlier) = document.replaced_by
                 && document.problem.is_some()
