@@ -16,6 +16,7 @@ use troupe_router::selection;
 use troupe_tools::document::{ServerDocument, ToolHints};
 use troupe_tools::{Arguments, builtin, schema};
 
+use super::choosing::Candidate;
 use super::*;
 use crate::matcher::Sentence;
 
