@@ -19,7 +19,7 @@ pub mod status;
 pub mod varint;
 
 pub use address::{Address, EntityKind};
-pub use format::{ClusterFormat, FormatError};
+pub use format::ClusterFormat;
 pub use member::{
     Epoch, Generation, Member, MemberState, Membership, NodeName, PinnedProcesses, Role, is_local_only,
 };

@@ -6,8 +6,8 @@
 mod files;
 #[path = "upgrade/homes.rs"]
 mod homes;
-#[path = "upgrade/steps.rs"]
-mod steps;
+#[path = "upgrade/migration.rs"]
+mod migration;
 #[path = "upgrade/windows.rs"]
 mod windows;
 
@@ -28,11 +28,11 @@ use troupe_tests::upstream::HttpUpstream;
 use troupe_tests::{Cluster, ClusterOptions, Node, ServerProcess, eventually, parts, wire};
 
 const JOURNAL_SERVER: &str = env!("CARGO_BIN_EXE_journal-server");
-const RELEASED_VERSION: &str = "0.5.0";
+const RELEASED_VERSION: &str = "0.6.0";
 /// The format of the cluster while a member runs the released version.
-const RELEASED_FORMAT: u64 = 5;
+const RELEASED_FORMAT: u64 = 6;
 /// The format once all members are upgraded.
-const FORMAT: u64 = 6;
+const FORMAT: u64 = 7;
 /// A node hands over what it runs before it ends.
 const STOPPED_WITHIN: Duration = Duration::from_secs(60);
 /// Longer than a question takes on a machine with other work.
@@ -104,7 +104,6 @@ async fn write_records(api: &Api, name: &str) -> String {
         .header("content-type", "text/plain")
         .body(format!("About {name}."));
     Answer::of(file).await.ok();
-    // Format 5 has introduced `after`.
     let rule = json!({
         "name": name, "effect": "deny", "callers": ["role:user"], "servers": ["outbox-*"],
         "tools": [name], "after": ["inbox-*"],
@@ -115,22 +114,6 @@ async fn write_records(api: &Api, name: &str) -> String {
         .await
         .ok();
     key["key"].as_str().expect("a key").to_owned()
-}
-
-/// A released node would ignore these restrictions, or take them for others.
-async fn assert_refuses_new_restrictions(node: &Node) {
-    let file = node.scratch().join("ending.toml");
-    std::fs::write(&file, "[users.kim]\nexpires_at = '2099-01-01T00:00:00Z'").expect("a file");
-    for command in [
-        "user add kim --until 1h",
-        "user add kim --only troupe",
-        "access only everyone troupe",
-        "access ask everyone shop --annotation not_read_only",
-        &format!("apply {}", file.display()),
-    ] {
-        let refusal = node.cli(&command.split(' ').collect::<Vec<_>>()).await.failed();
-        assert!(refusal.contains("needs release 0.6"), "{command}: {refusal}");
-    }
 }
 
 /// Waits until each node, of whatever release, reads the records.
@@ -216,10 +199,9 @@ async fn a_rolling_upgrade_loses_nothing() {
     let said = scene.cluster.nodes[0].cli(&["status"]).await.ok();
     let skew = format!("nodes run different versions ({RELEASED_VERSION}, ");
     assert!(said.contains(&skew), "{said}");
-    assert_refuses_new_restrictions(&scene.cluster.nodes[0]).await;
     eventually("the models of a released node", SETTLED_WITHIN, async || {
         let models = apis[0].get("/api/v1/cluster/models").await.ok();
-        (models["nodes"][2]["status"]["state"] == "outdated").then_some(())
+        (models["nodes"][2]["status"] == models["nodes"][0]["status"]).then_some(())
     })
     .await;
     let by_upgraded = write_records(&apis[0], "by-upgraded").await;

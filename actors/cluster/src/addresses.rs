@@ -126,7 +126,7 @@ async fn ask_to_dial(cluster: &ClusterHandle, node: NodeId, peer: &mut DialBacks
             peer.failures = 0;
         }
         Ok(false) => peer.failures = peer.failures.saturating_add(1),
-        // The peer has stalled, or has release 0.5.
+        // The peer has stalled.
         Err(error) => tracing::debug!(%node, %error, "cannot check this node's address yet"),
     }
 }

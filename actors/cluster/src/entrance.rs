@@ -83,6 +83,7 @@ impl Entrance {
 /// Accepts connections of members only. A certificate is not enough: a removed node still has a valid one, and the key of the
 /// authority creates more.
 pub(super) struct MembersOnly {
+    pub own: NodeId,
     pub memberships: watch::Receiver<Arc<Membership>>,
     /// Not owned: it refers to the links, which own this.
     pub shared: Weak<ClusterContext>,
@@ -93,6 +94,34 @@ impl PeerFilter for MembersOnly {
         let membership = Arc::clone(&self.memberships.borrow());
         let knows_all = self.shared.upgrade().is_some_and(|shared| shared.lease.is_held());
         may_come_in(&membership, node, knows_all)
+    }
+
+    fn check_release(&self, node: NodeId, version: &str) -> Result<(), ServiceError> {
+        check_release(&self.memberships.borrow(), self.own, node, version)
+    }
+}
+
+/// Refuses a node of the previous release while the cluster has not finished the upgrade to that release.
+fn check_release(
+    membership: &Membership,
+    own: NodeId,
+    node: NodeId,
+    version: &str,
+) -> Result<(), ServiceError> {
+    let is_previous = ClusterFormat::of_release(version) < ClusterFormat::CURRENT;
+    match membership.obsolete_member([own, node]) {
+        Some(obsolete) if is_previous => {
+            let detail = format!(
+                "node {node} has release {version}, which cannot work beside release {} while the member {} has release \
+                 {}. Upgrade all nodes to {} first, or stop all nodes and upgrade them together",
+                env!("CARGO_PKG_VERSION"),
+                obsolete.name,
+                obsolete.version,
+                ClusterFormat::OLDEST_PEER.first_release()
+            );
+            Err(ServiceError::new(Code::WireVersionUnsupported, detail))
+        }
+        _ => Ok(()),
     }
 }
 
@@ -223,16 +252,14 @@ async fn announce(parts: &EntranceDependencies) {
     }
 }
 
-/// Has the log say which labels this node has, as soon as all members know labels.
+/// Has the log say which labels this node has.
 async fn announce_labels(parts: EntranceDependencies) {
     let mut memberships = parts.log.membership();
     let id = parts.own.id;
     loop {
         let membership = Arc::clone(&memberships.borrow_and_update());
         let known = membership.labels.get(&id).cloned().unwrap_or_default();
-        // This runs before the start is refused beside a node of 0.3, which cannot decode the entry.
-        let may_write = membership.format() >= ClusterFormat::V4 && membership.members.contains_key(&id);
-        if may_write && known != parts.labels {
+        if membership.members.contains_key(&id) && known != parts.labels {
             let labels = parts.labels.clone();
             let command = MemberCommand::SetLabels { id, labels };
             if parts
@@ -274,22 +301,49 @@ mod tests {
 
     use super::*;
 
-    #[test]
-    fn unknown_nodes_are_accepted_only_by_a_node_that_may_lag_behind() {
-        let node = |number| NodeId::from_ulid(Ulid(number));
+    fn node(number: u128) -> NodeId {
+        NodeId::from_ulid(Ulid(number))
+    }
+
+    fn member(number: u128, version: &str) -> (NodeId, Member) {
         let member = Member {
-            id: node(1),
-            name: "alpha".parse().unwrap(),
+            id: node(number),
+            name: format!("node-{number}").parse().unwrap(),
             generation: Generation(1),
             role: Role::Voter,
             state: MemberState::Up,
             cluster_address: String::new(),
             edge_address: String::new(),
-            version: String::new(),
+            version: version.to_owned(),
             joined_at: jiff::Timestamp::UNIX_EPOCH.into(),
         };
+        (member.id, member)
+    }
+
+    #[test]
+    fn the_previous_release_gets_no_link_while_a_third_member_is_older() {
+        let check = |versions: [&str; 3], peer: &str| {
+            let members = (1..)
+                .zip(versions)
+                .map(|(number, version)| member(number, version));
+            let membership = Membership {
+                members: members.collect(),
+                ..Membership::default()
+            };
+            check_release(&membership, node(1), node(2), peer)
+        };
+        check(["0.6.0"; 3], "0.6.0").unwrap();
+        // The two have just been upgraded, and have not announced it yet.
+        check(["0.5.0", "0.5.0", "0.6.0"], "0.6.0").unwrap();
+        check(["0.3.0"; 3], env!("CARGO_PKG_VERSION")).unwrap();
+        let refused = check(["0.6.0", "0.6.0", "0.5.0"], "0.6.0").unwrap_err();
+        assert_eq!(refused.code, Code::WireVersionUnsupported);
+    }
+
+    #[test]
+    fn unknown_nodes_are_accepted_only_by_a_node_that_may_lag_behind() {
         let membership = Membership {
-            members: BTreeMap::from([(node(1), member)]),
+            members: BTreeMap::from([member(1, "")]),
             removed: BTreeMap::from([(node(2), Epoch(3))]),
             ..Membership::default()
         };

@@ -272,6 +272,7 @@ fn connect(
     };
     let _ = shared.reach.set(reach); // it is set only here
     links.guard_with(Arc::new(MembersOnly {
+        own: shared.node_id,
         memberships: log.membership(),
         shared: Arc::downgrade(shared),
     }));

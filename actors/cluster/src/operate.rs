@@ -1,6 +1,5 @@
 //! What operators do to the members: invite, drain, promote, demote, remove.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use troupe_protocol::cluster::{Epoch, Member, MemberState, PlacementChange, Role};
@@ -254,16 +253,6 @@ impl<'a> ClusterOperations<'a> {
     ) -> Result<(), ClusterError> {
         self.change(MemberCommand::SetState { id, from, state }, deadline)
             .await
-    }
-
-    /// Sets the server processes that stay on this node when a member that is responsible for them returns, by the keys of their
-    /// addresses.
-    ///
-    /// # Errors
-    /// When no majority takes the change.
-    pub async fn keep(self, keys: BTreeSet<String>, deadline: Deadline) -> Result<(), ClusterError> {
-        let id = self.cluster.node_id();
-        self.change(MemberCommand::Keep { id, keys }, deadline).await
     }
 
     async fn change(self, command: MemberCommand, deadline: Deadline) -> Result<(), ClusterError> {

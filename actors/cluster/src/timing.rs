@@ -100,7 +100,6 @@ impl Timing {
             },
             lease: LeaseTiming {
                 lasts: ms(self.extended_lease_ms()),
-                lasts_before_v3: lease,
                 renew_every: lease * 2 / 9,
                 round_serves: lease / 28,
                 // Voters keep to the leader they hear of for as long as the longest wait for an election.

@@ -48,7 +48,7 @@ impl TrustRenewer {
         let now = clock::now();
         let caught_up_at = tree.get(KEY)?;
         if caught_up_at.is_none() && !cluster.is_sole_voter() {
-            // Earlier releases stored no time.
+            // An old data folder has no time.
             tree.put(KEY, &now).await?;
         }
         let trust = Self { cluster, tree, bound };

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use troupe_protocol::cluster::{Address, ClusterFormat, Epoch, Membership, PinnedProcesses, Placements};
+use troupe_protocol::cluster::{Address, Epoch, Membership, PinnedProcesses, Placements};
 use troupe_protocol::id::NodeId;
 
 /// Where a placed actor is to be asked.
@@ -35,7 +35,6 @@ pub(crate) struct Owners {
     alive: Vec<NodeId>,
     placements: Placements,
     pinned: PinnedProcesses,
-    format: ClusterFormat,
 }
 
 impl Owners {
@@ -47,7 +46,6 @@ impl Owners {
             epoch: membership.epoch,
             up: membership.eligible().map(|member| member.id).collect(),
             pinned: membership.pinned.clone(),
-            format: membership.format(),
         }
     }
 
@@ -59,7 +57,7 @@ impl Owners {
         match self.up.as_slice() {
             [] => None,
             [only] => Some(*only),
-            up => address.owner_in(up, &self.pinned, self.format),
+            up => address.owner_in(up, &self.pinned),
         }
     }
 }
@@ -102,13 +100,6 @@ impl OwnershipView {
         };
         let owned_at = |owners: &Arc<Owners>| owners.owner(address, self.node_id) == Some(self.node_id);
         oldest.epoch <= self.cleared && earlier.iter().all(owned_at)
-    }
-
-    /// The format of the cluster at the current epoch.
-    pub fn format(&self) -> ClusterFormat {
-        self.owners
-            .last()
-            .map_or(ClusterFormat::V1, |owners| owners.format)
     }
 
     pub fn epoch(&self) -> Epoch {

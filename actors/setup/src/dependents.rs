@@ -24,9 +24,8 @@ impl Setups {
         let parts = &self.parts;
         retry_on_conflict!({
             let sealer = parts.sealer.clone();
-            let format = parts.registry.cluster_format();
             let node = parts.registry.node();
-            let mut draft = RegistryDraft::read(&parts.store, sealer, parts.capacity, format, node).await?;
+            let mut draft = RegistryDraft::read(&parts.store, sealer, parts.capacity, node).await?;
             draft.set_user_aside(user)?;
             if draft.batch.is_empty() {
                 return Ok(());

@@ -154,15 +154,10 @@ impl SetupDraft {
         for (name, group) in &wanted.groups {
             faults.note("groups", name, self.directory.put_group(name, group, by));
         }
-        let format = self.parts.registry.cluster_format();
         for (name, user) in &wanted.users {
-            if user.expires_at.is_some() {
-                faults.note("users", name, format.check_end_dates());
-            }
             faults.note("users", name, self.put_user(name, user, by));
         }
         for (name, rule) in &wanted.rules {
-            faults.note("rules", name, format.check_rule(rule));
             let mut opens = rule.servers.clone();
             opens.retain(|pattern| !servers.iter().any(|server| matches(pattern, server)));
             faults.note("rules", name, self.directory.put_rule(name, rule, &opens, by));

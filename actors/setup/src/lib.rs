@@ -34,7 +34,6 @@ pub mod references;
 mod rights;
 mod risks;
 mod tools;
-mod upgrade;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -50,7 +49,6 @@ use troupe_identity::access::{AccessError, AccessHandle};
 use troupe_identity::issuer::Issuers;
 use troupe_limits::LimitsHandle;
 use troupe_policy::guards::GuardsHandle;
-use troupe_protocol::api::UpgradeStep;
 use troupe_protocol::capacity::Capacity;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::setup::ManagedObject;
@@ -61,7 +59,6 @@ use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::staged_tree;
 use troupe_store::{ReplicatedTree, Store, StoreError, WriteError};
 use troupe_tools::document::ToolDocument;
-use upgrade::steps_for;
 
 use draft::SetupDraft;
 use files::ParsedFiles;
@@ -257,22 +254,9 @@ impl Setups {
     async fn draft(&self) -> Result<SetupDraft, SetupError> {
         let parts = Arc::clone(&self.parts);
         let sealer = Arc::clone(&parts.sealer);
-        let format = parts.registry.cluster_format();
         let node = parts.registry.node();
-        let registry = RegistryDraft::read(&parts.store, sealer, parts.capacity, format, node).await?;
+        let registry = RegistryDraft::read(&parts.store, sealer, parts.capacity, node).await?;
         try_blocking(move || SetupDraft::read(parts, registry)).await
-    }
-
-    /// The steps for a cluster that an earlier release has created.
-    ///
-    /// # Errors
-    /// When the setup cannot be read.
-    pub async fn upgrade_steps(&self) -> Result<Vec<UpgradeStep>, SetupError> {
-        let draft = self.draft().await?;
-        let mut files: Vec<String> = self.managed()?.into_iter().map(|object| object.source).collect();
-        files.sort();
-        files.dedup();
-        try_blocking(move || Ok(steps_for(&draft.export(), files))).await
     }
 
     pub fn objects(&self) -> ObjectCommands<'_> {

@@ -186,7 +186,7 @@ pub async fn catch_up(log: &LogHandle, links: &LinksHandle, own: NodeId) -> Resu
     }
 }
 
-/// Fails while a member runs a release before 0.5. It has no link to this node, but a node of 0.5 would pass this node's writes on.
+/// Fails while a member runs a release that gets no link to this node.
 async fn refuse_old_members(log: &LogHandle, links: &LinksHandle) -> Result<(), StartError> {
     if log.membership().borrow().format() >= ClusterFormat::OLDEST_PEER {
         return Ok(());

@@ -72,10 +72,10 @@ impl ServerSource for RegisteredServers {
         entry.is_some_and(|entry| entry.operation.has_session_per_window())
     }
 
-    fn has_agent_defaults(&self, name: &ServerName) -> bool {
+    fn awaits_migration(&self, name: &ServerName) -> bool {
         let view = self.0.load();
         let entry = view.entry(name.as_str());
-        entry.is_some_and(|entry| entry.operation.has_agent_defaults)
+        entry.is_some_and(|entry| entry.operation.awaits_migration())
     }
 
     fn accounts(&self, name: &ServerName) -> Accounts {

@@ -5,7 +5,6 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::format::ClusterFormat;
 use super::member::{Membership, PinnedProcesses};
 use super::placement::{Placement, Placements};
 use crate::id::NodeId;
@@ -96,7 +95,7 @@ impl Address {
         let mut wanted = asker;
         if let Some((_, part)) = self.key.split_once('/') {
             let Some(node) = part.strip_prefix(REPLICA) else {
-                let replica = self.hash(&self.key).checked_rem(placement.nodes.len() as u64)?;
+                let replica = self.hash().checked_rem(placement.nodes.len() as u64)?;
                 return Some(placement.nodes[replica as usize]).filter(|node| is_alive(*node));
             };
             wanted = node.parse().ok();
@@ -112,46 +111,37 @@ impl Address {
             return self.owner_by(placement, None, |node| membership.is_alive(node));
         }
         let up: Vec<NodeId> = membership.eligible().map(|member| member.id).collect();
-        self.owner_in(&up, &membership.pinned, membership.format())
+        self.owner_in(&up, &membership.pinned)
     }
 
     /// The owner of an address without a placement, from the parts of a membership. A member that keeps a process stays its owner.
-    pub fn owner_in(&self, up: &[NodeId], pinned: &PinnedProcesses, format: ClusterFormat) -> Option<NodeId> {
+    pub fn owner_in(&self, up: &[NodeId], pinned: &PinnedProcesses) -> Option<NodeId> {
         let keeps = |keys: &BTreeSet<String>| self.kind == EntityKind::Upstream && keys.contains(&self.key);
         let keeper = pinned.iter().find(|(_, keys)| keeps(keys)).map(|(node, _)| *node);
-        keeper.or_else(|| self.highest(self.key_in(format), up))
+        keeper.or_else(|| self.owner_among(up))
     }
 
     /// The member with the highest weight among these.
     pub fn owner_among(&self, members: &[NodeId]) -> Option<NodeId> {
-        self.highest(&self.key, members)
-    }
-
-    /// The key as a cluster of this format knows it. Before format 3, a person's connection, `SERVER/PERSON`, is placed with its server.
-    pub fn key_in(&self, format: ClusterFormat) -> &str {
-        match self.key.split_once('/') {
-            Some((server, _)) if self.kind == EntityKind::Upstream && format < ClusterFormat::V3 => server,
-            _ => &self.key,
-        }
-    }
-
-    fn highest(&self, key: &str, up: &[NodeId]) -> Option<NodeId> {
-        let address = self.hash(key);
-        up.iter().copied().max_by_key(|id| (weight(address, *id), *id))
+        let address = self.hash();
+        members
+            .iter()
+            .copied()
+            .max_by_key(|id| (weight(address, *id), *id))
     }
 
     /// The number of members that are up and precede this node in the order of responsibility for this address: 0 for
     /// the owner. The order is the same on all nodes.
     pub fn turn_of(&self, node: NodeId, membership: &Membership) -> usize {
-        let address = self.hash(self.key_in(membership.format()));
+        let address = self.hash();
         let own = (weight(address, node), node);
         let others = membership.eligible().map(|member| member.id);
         others.filter(|id| (weight(address, *id), *id) > own).count()
     }
 
     /// FNV-1a over the address as text.
-    fn hash(&self, key: &str) -> u64 {
-        let bytes = self.kind.as_str().bytes().chain([b'/']).chain(key.bytes());
+    fn hash(&self) -> u64 {
+        let bytes = self.kind.as_str().bytes().chain([b'/']).chain(self.key.bytes());
         fnv(0xcbf2_9ce4_8422_2325, bytes)
     }
 }
@@ -303,18 +293,5 @@ mod tests {
             member.state = MemberState::Draining;
         }
         assert_eq!(Address::new(EntityKind::Session, "a").owner(&membership), None);
-    }
-
-    #[test]
-    fn people_of_one_server_spread_over_the_members_from_format_3_on() {
-        let up: Vec<NodeId> = membership(3).members.into_keys().collect();
-        let owners = |format| {
-            let people = (0..50).map(|person| Address::new(EntityKind::Upstream, format!("mail/{person}")));
-            let owners = people.filter_map(|address| address.owner_in(&up, &PinnedProcesses::new(), format));
-            owners.collect::<BTreeSet<NodeId>>()
-        };
-        let of_server = Address::new(EntityKind::Upstream, "mail").owner_among(&up);
-        assert_eq!(owners(ClusterFormat::V2), BTreeSet::from_iter(of_server));
-        assert_eq!(owners(ClusterFormat::V3).len(), 3);
     }
 }

@@ -41,9 +41,9 @@ pub struct Hello {
     /// Random number of this connection. Each batch to the node repeats it, so that a batch from another connection is
     /// detected.
     pub key: u64,
-    /// Lease settings of the node; absent if an earlier release does not send them.
+    /// Lease settings of the node.
     pub timing: Option<ClusterTiming>,
-    /// Version of the node's program. Releases before 0.5 send none.
+    /// Version of the node's program. A node that sends none is too old, and gets a refusal that it can read.
     pub version: Option<String>,
 }
 
@@ -55,7 +55,7 @@ pub struct ClusterTiming {
     pub lease_ms: u64,
     /// Minimum time without a heartbeat before the nodes elect another leader.
     pub election_timeout_ms: u64,
-    /// The tolerated stall. Releases before 0.3 send none, and are refused for that.
+    /// The tolerated stall.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stall_tolerance_ms: Option<u64>,
 }

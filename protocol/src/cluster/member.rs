@@ -166,7 +166,8 @@ pub struct Membership {
     /// Members that went down while draining. They continue to drain when they return.
     #[serde(default)]
     pub drain_when_back: BTreeSet<NodeId>,
-    /// Server processes that stay where they run, although another member may be responsible for them.
+    /// Server processes that stay where they run, although another member may be responsible for them. Only nodes of
+    /// format 6 and earlier write it.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[serde(rename = "kept")]
     pub pinned: PinnedProcesses,
@@ -222,6 +223,16 @@ impl Membership {
     pub fn format(&self) -> ClusterFormat {
         let formats = self.members.values().map(Member::format);
         formats.min().unwrap_or(ClusterFormat::V1)
+    }
+
+    /// A member, other than these two, whose release is too old for a link. While there is one, even a stopped one, the two
+    /// need the same release: a node of the previous release would act on that member's format.
+    pub fn obsolete_member(&self, linked: [NodeId; 2]) -> Option<&Member> {
+        let mut others = self
+            .members
+            .values()
+            .filter(|member| !linked.contains(&member.id));
+        others.find(|member| member.format() < ClusterFormat::OLDEST_PEER)
     }
 }
 

@@ -1,5 +1,5 @@
-//! Where the processes of servers run, and the labels by which servers choose nodes. Both are part of the membership, from format 4
-//! on, so that a process changes hands under the same rules as any placed actor.
+//! Where the processes of servers run, and the labels by which servers choose nodes. Both are part of the membership,
+//! so that a process changes hands under the same rules as any placed actor.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -53,7 +53,8 @@ pub struct Placement {
     pub stays: Option<String>,
     /// The node at which an administrator has allowed a start without the files of the former node.
     pub forced_to: Option<NodeId>,
-    /// Whether the processes of single people and sessions are spread over all members, as in format 3.
+    /// Whether the processes of single people and sessions are spread over all members. Only for a server of format 3
+    /// that awaits its migration.
     pub spreads_people: bool,
 }
 

@@ -74,7 +74,7 @@ pub struct InstalledPackage {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum DateSource {
-    /// Release 0.4 or an earlier one has installed the package, without a date.
+    /// The installation has no record of a date.
     #[default]
     Unknown,
     /// A recipe, a setup file or an upgrade has given the date.

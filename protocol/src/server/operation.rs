@@ -32,7 +32,7 @@ pub struct Operation {
     /// User who registered the server.
     #[serde(default)]
     pub owner: String,
-    /// Call timeout in milliseconds. Default: the node's, but see `has_agent_defaults`.
+    /// Call timeout in milliseconds. Default: ten minutes for tool calls of MCP clients, and otherwise the node's.
     pub call_timeout_ms: Option<u64>,
     /// Start timeout in milliseconds. Default: the node's, with additional time to install packages.
     pub start_timeout_ms: Option<u64>,
@@ -40,11 +40,9 @@ pub struct Operation {
     #[serde(default, skip_serializing_if = "Sharing::is_shared")]
     pub sharing: Sharing,
     /// Whether someone has set `sharing`. If false, each user has a separate session at a URL that issues session IDs.
-    /// Absent for servers that were registered with release 0.3 or an earlier one, or beside such nodes.
     pub sharing_chosen: Option<bool>,
-    /// Whether the server has the defaults for agents: calls of MCP clients time out after ten minutes, and each window of
-    /// `troupe connect` has a separate session at a URL that issues session IDs. A timeout or sharing that someone has set
-    /// takes precedence. False for servers that release 0.5 or an earlier one stored.
+    /// Always true, except for a server from format 5 or earlier until all nodes have format 7. Troupe then migrates it to
+    /// the defaults of a new server.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_agent_defaults: bool,
     /// Names of the client's HTTP headers that the server gets, in lower case.
@@ -70,7 +68,7 @@ pub struct Operation {
     /// Whether a command runs once more for each set of client capabilities. Default: all clients use the same process.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub process_per_capabilities: bool,
-    /// Generation of MCP in which the server is called. Absent for a URL without a choice, and for commands that release 0.4 or an earlier one stored.
+    /// Generation of MCP in which the server is called. Absent for a URL without a choice.
     pub generation: Option<McpGeneration>,
     /// Certificates in PEM format that are trusted for this server: of its authority, or its own.
     pub ca_certificate: Option<String>,
@@ -90,11 +88,10 @@ pub struct Operation {
     pub stateless: bool,
     /// Number of processes of a stateless server, each on another node. Default: 1.
     pub replicas: Option<u32>,
-    /// Whether files that Troupe cannot carry bind a process to its node. False for servers that release 0.3 or an earlier one stored.
+    /// Whether files that Troupe cannot carry bind the server to its node. True for every command that has `has_agent_defaults`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stays_with_files: bool,
-    /// The data file or folder that the options, arguments or variables of a command name. Absent if they name none, and for
-    /// commands that release 0.4 or an earlier one stored.
+    /// The data file or folder that the options, arguments or variables of a command name. Absent if they name none.
     pub data_path: Option<DataPath>,
     /// Name of the server's folder in `servers/` on each node. A rename keeps it. Default: the server's name.
     pub folder: Option<String>,
@@ -118,6 +115,26 @@ impl Operation {
         matches!(self.transport, Some(Transport::Stdio { .. }))
     }
 
+    /// Whether the server still lacks today's defaults. Until its migration, it keeps its sharing and its nodes, on which all
+    /// nodes of a rolling upgrade must agree.
+    pub fn awaits_migration(&self) -> bool {
+        !self.has_agent_defaults
+    }
+
+    /// Whether the server is an MCP server at a URL.
+    pub fn has_url(&self) -> bool {
+        matches!(
+            self.transport,
+            Some(Transport::StreamableHttp { .. } | Transport::Sse { .. })
+        )
+    }
+
+    /// Whether all users share a session at the URL although that was never chosen, as before format 4.
+    pub fn has_unchosen_shared_session(&self) -> bool {
+        let is_shared = self.sharing.is_shared() && self.accounts.are_shared();
+        self.has_url() && is_shared && self.sharing_chosen.is_none()
+    }
+
     /// Whether clients use the same process, whatever their capabilities are.
     pub fn has_one_process(&self) -> bool {
         self.is_process() && !self.process_per_capabilities && self.sharing != Sharing::PerSession
@@ -126,17 +143,13 @@ impl Operation {
     /// Whether a principal's clients without a window or session use the same process, whatever their capabilities are.
     pub fn has_one_process_per_principal(&self) -> bool {
         let is_per_session = self.sharing == Sharing::PerSession && self.accounts.are_shared();
-        self.has_agent_defaults && self.is_process() && is_per_session && !self.process_per_capabilities
+        !self.awaits_migration() && self.is_process() && is_per_session && !self.process_per_capabilities
     }
 
     /// Whether each window gets its own session if the server issues session IDs, although nobody has chosen a sharing.
     pub fn has_session_per_window(&self) -> bool {
-        let has_url = matches!(
-            self.transport,
-            Some(Transport::StreamableHttp { .. } | Transport::Sse { .. })
-        );
         let has_default_sharing = self.sharing.is_shared() && self.sharing_chosen == Some(false);
-        self.has_agent_defaults && has_url && has_default_sharing
+        !self.awaits_migration() && self.has_url() && has_default_sharing
     }
 
     /// The call timeout in this entry, if any: that of the tool, or that of the server.

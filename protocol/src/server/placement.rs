@@ -26,7 +26,7 @@ pub struct ServerPlacement {
     pub bound_by: Option<String>,
     /// Name of the node to which the server is moving.
     pub moving_to: Option<String>,
-    /// What happens to the server when its node fails, as a sentence. Absent in answers of release 0.4.
+    /// What happens to the server when its node fails, as a sentence.
     pub on_failure: Option<String>,
 }
 
@@ -37,8 +37,7 @@ pub struct DataPath {
     pub named_by: Option<String>,
     /// ID of the node at which the path was given; `null` once other settings have chosen the server's node.
     pub node: Option<NodeId>,
-    /// Whether the path binds the server although it has a sandbox. False for a path in the private home folder, and for servers
-    /// that release 0.5 or an earlier one stored.
+    /// Whether the path binds the server although it has a sandbox. False for a path in the private home folder.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub binds_in_sandbox: bool,
 }

@@ -14,9 +14,9 @@ use crate::time::Timestamp;
 pub const BUILTIN_CATALOG: &str = "builtin";
 /// The key of a [`Recipe`] in the `_meta` of a manifest. Only the built-in catalogue may have it, because it grants permissions.
 pub const META_RECIPE: &str = "troupe.registry/recipe";
-/// The key of the time of a recipe's test. Not a field of the recipe, because release 0.4 refuses unknown ones.
+/// The key of the time of a recipe's test. Not a field of the recipe, because stored manifests have it here.
 const META_TESTED_AT: &str = "troupe.registry/tested-at";
-/// The key of the sharing that a recipe chooses. Not a field of the recipe, because release 0.5 refuses unknown ones.
+/// The key of the sharing that a recipe chooses. Not a field of the recipe, because stored manifests have it here.
 const META_SHARING: &str = "troupe.registry/sharing";
 
 /// How a well-known server is installed.

@@ -12,7 +12,7 @@ use crate::agent::Client;
 use crate::day::Day;
 use crate::jobs;
 
-/// Both windows read, and the first adds to its cart. A server of the last release has one cart for both.
+/// Both windows read, and the first adds to its cart.
 async fn work_in_both_windows(day: &mut Day, moment: &str) {
     day.both("cart3", "add", json!({ "item": moment }), "pen, ink")
         .await;
@@ -40,19 +40,16 @@ async fn replace_program(day: &mut Day, node: usize, program: &Path, moment: &st
     work_in_both_windows(day, &format!("after {moment}")).await;
 }
 
-/// The doctor names the servers whose windows must be opened again. Then each window has its own state.
-async fn follow_the_doctor(day: &mut Day) {
+/// No step is left, and each window has its own state.
+async fn check_the_upgraded_cluster(day: &mut Day) {
     day.job("upgrade steps");
-    let node = &day.cluster.nodes[0];
     eventually("the new format", SETTLED_WITHIN, async || {
         let status = day.cluster.status(0).await;
-        (status["format"] == 6).then_some(())
+        (status["format"] == 7).then_some(())
     })
     .await;
-    let findings = node.cli(&["doctor"]).await.stdout;
-    assert!(findings.contains("browser, folders: each window"), "{findings}");
-    day.window.through.finish().await;
-    day.connect_again().await;
+    let findings = day.cluster.nodes[0].cli(&["doctor"]).await.stdout;
+    assert!(!findings.contains("if upgraded"), "{findings}");
     for (page, left) in [
         ("shop", "nothing"),
         ("bank", "nothing"),
@@ -92,7 +89,7 @@ fn a_day_of_claude_code_goes_on_during_an_upgrade() {
         replace_program(&mut day, 1, binary::path(), "the second attempt").await;
         replace_program(&mut day, 2, binary::path(), "the last node").await;
 
-        follow_the_doctor(&mut day).await;
+        check_the_upgraded_cluster(&mut day).await;
         jobs::look_things_up(&mut day).await;
         jobs::answer_questions(&mut day).await;
         day.close_second_window().await;

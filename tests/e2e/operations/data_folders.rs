@@ -2,6 +2,7 @@
 
 mod backup;
 mod people;
+mod servers;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -11,8 +12,7 @@ use std::time::Duration;
 use reqwest::Method;
 use serde_json::{Value, json};
 use troupe_tests::machine::Machines;
-use troupe_tests::mcp::{self, Era, Person};
-use troupe_tests::{Api, Node, NodeOptions, eventually, parts};
+use troupe_tests::{Api, Node, NodeOptions, eventually};
 
 const SOON: Duration = Duration::from_secs(60);
 
@@ -79,79 +79,6 @@ fn every_archive_has_a_test() {
     }
 }
 
-/// Release 0.3 let such a server fail over, and it still does.
-#[tokio::test]
-async fn a_server_of_0_3_with_a_writable_path_gets_a_warning_when_a_node_joins() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    unpack("0.3.0", folder.path());
-    let first = NodeOptions::default()
-        .data(folder.path().join("data"))
-        .start()
-        .await;
-    let second = join_second_node(&first).await;
-    let enabled = json!({ "enabled": true });
-    first.api.patch("/api/v1/servers/boxed", &enabled).await.ok();
-
-    let warning = eventually("the warning", SOON, async || {
-        let status = first.api.get("/api/v1/status").await.ok();
-        let mut warnings = status["warnings"].as_array()?.iter();
-        let found = warnings.find(|warning| warning["code"] == "server_files_local")?;
-        Some(found["text"].to_string())
-    })
-    .await;
-    assert!(warning.contains("troupe server set boxed --on"), "{warning}");
-    let status = second.cli(&["status"]).await.stdout;
-    assert!(!status.contains("conversation.confirm_urls"), "{status}");
-}
-
-#[tokio::test]
-async fn commands_of_0_4_keep_their_choice_of_a_generation() {
-    let Some(desk) = parts::desk(None) else { return };
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    unpack("0.4.0", folder.path());
-    let mut first = NodeOptions::default()
-        .environment("TROUPE_UPSTREAM_MOVE_BACK_AFTER_MS", "86400000")
-        .data(folder.path().join("data"))
-        .start()
-        .await;
-    // This guard would hold the tools of the new command.
-    first.api.delete("/api/v1/guards/definitions").await.ok();
-    for server in ["twins", "payroll"] {
-        let mut arguments = vec!["server", "set", server, "--"];
-        arguments.extend(desk.iter().map(String::as_str));
-        first.cli(&arguments).await.ok();
-    }
-    first.kill().await;
-    first.start_again().await;
-    let call = async |node: &Node, server: &str, tool: &str| {
-        node.wait_online(server).await;
-        let url = node.url("/mcp");
-        let client = mcp::connect_as(Person::default(), &url, Some(&node.key), Era::Modern).await;
-        let result = mcp::call(
-            &client.expect("a client"),
-            &format!("{server}__{tool}"),
-            json!({}),
-        )
-        .await;
-        mcp::text(&result.expect("a result"))
-    };
-
-    // Although it is stateless, it has the legacy generation, which alone can ask during a call.
-    assert_eq!(call(&first, "twins", "sign").await, "ada");
-    // The first call restarts a process in the newer generation, also from a node that does not run it.
-    let second = join_second_node(&first).await;
-    assert_eq!(call(&second, "payroll", "confirm").await, "accept");
-}
-
-async fn join_second_node(first: &Node) -> Node {
-    let invitation = first.cli(&["node", "invite", "--json"]).await.json();
-    let mut second = NodeOptions::default().arguments(&["--name", "second"]).create();
-    second.use_key(&first.key);
-    second.join_at_start(invitation["join"].as_str().expect("a join string"));
-    second.start_again().await;
-    second
-}
-
 fn archives() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("data_folders")
 }
@@ -197,9 +124,10 @@ async fn opens(release: &str) {
     let mut node = options.clone().data(folder.path().join("data")).create();
     node.use_key(expected["admin_key"].as_str().expect("a key"));
     node.start_again().await;
-    is_as_expected(&node, release, &expected).await;
+    node.wait_migrated().await;
+    is_as_expected(&node, &expected).await;
     node.cli(&["node", "compact"]).await.ok();
-    is_as_expected(&node, release, &expected).await;
+    is_as_expected(&node, &expected).await;
     if expected.get("reads").is_some() {
         people::are_as_expected(&node, &expected, &model_got).await;
     }
@@ -215,7 +143,7 @@ async fn opens(release: &str) {
     }
 }
 
-async fn is_as_expected(node: &Node, release: &str, expected: &Value) {
+async fn is_as_expected(node: &Node, expected: &Value) {
     let api = &node.api;
     let status = api.get("/api/v1/status").await.ok();
     assert_eq!(status["unreadable_records_total"], 0, "{status:#}");
@@ -232,7 +160,6 @@ async fn is_as_expected(node: &Node, release: &str, expected: &Value) {
             "version",
             "versions",
             "manifest",
-            "operation",
             "labels",
             "owner",
             "created_at",
@@ -243,6 +170,7 @@ async fn is_as_expected(node: &Node, release: &str, expected: &Value) {
                 "{field} of {name}: {detail:#}"
             );
         }
+        servers::assert_migrated(name, &detail["operation"], &server["operation"]);
     }
     let name = expected["virtual"]["name"].as_str().expect("a name");
     let shown = api.get(&format!("/api/v1/virtual/{name}")).await.ok();
@@ -262,7 +190,6 @@ async fn is_as_expected(node: &Node, release: &str, expected: &Value) {
         .ok();
     conversations(api, expected).await;
     documents(api, expected).await;
-    check_upgrade_steps(api, release).await;
     let audited = api.get("/api/v1/audit?limit=500").await.ok();
     assert!(items(&audited).len() as u64 >= expected["audit_count"].as_u64().expect("a count"));
     let actions = names(&audited, "action");
@@ -281,21 +208,6 @@ async fn is_as_expected(node: &Node, release: &str, expected: &Value) {
     assert_eq!(small, expected["secret_value"]);
     let large = said(node.call_tool("proc", "large", json!({})).await);
     assert_eq!(large.chars().count(), expected["large_secret_chars"]);
-}
-
-async fn check_upgrade_steps(api: &Api, release: &str) {
-    let guard = json!({ "keep_results_over_bytes": 1_000_000 });
-    api.put("/api/v1/guards/concerned", &guard).await.ok();
-    let steps = api.get("/api/v1/cluster/upgrade-steps").await.ok();
-    if release == "0.6.0" {
-        assert_eq!(steps, json!([]));
-    } else if release == "0.5.0" {
-        assert_eq!(steps.as_array().map(Vec::len), Some(1), "{steps}");
-        assert_eq!(steps[0]["objects"], json!(["after-a-read", "asks-after-a-read"]));
-    } else {
-        assert!(steps.to_string().contains("concerned"), "{steps}");
-    }
-    api.delete("/api/v1/guards/concerned").await.ok();
 }
 
 async fn conversations(api: &Api, expected: &Value) {

@@ -1,4 +1,4 @@
-//! `troupe connect` of either release works with nodes of the other, and windows count after the upgrade.
+//! `troupe connect` of either release works with nodes of the other, and each window keeps its state throughout.
 
 use std::ffi::OsStr;
 
@@ -13,7 +13,7 @@ use troupe_tests::{ClusterOptions, Node, ServerProcess, binary, parts};
 
 use super::{released, replace_program, wait_released};
 
-async fn open_window(program: impl AsRef<OsStr>, node: &Node, era: Era) -> Client {
+pub async fn open_window(program: impl AsRef<OsStr>, node: &Node, era: Era) -> Client {
     let mut command = Command::new(program);
     command.args(["connect", "--legacy-urls", "--key"]).arg(&node.key);
     command.arg("--node").arg(node.url("")).kill_on_drop(true);
@@ -23,91 +23,55 @@ async fn open_window(program: impl AsRef<OsStr>, node: &Node, era: Era) -> Clien
 }
 
 /// Returns the basket with the item.
-async fn add_item(window: &Client, server: &str, item: &str) -> String {
+pub async fn add_item(window: &Client, server: &str, item: &str) -> String {
     let result = mcp::call(window, &format!("{server}__add"), json!({ "item": item })).await;
     mcp::text(&result.expect("a result"))
 }
 
-/// Opens a window, which must find the items of all earlier ones, and closes it.
-async fn assert_shared(
-    program: impl AsRef<OsStr>,
-    node: &Node,
-    era: Era,
-    server: &str,
-    items: &mut Vec<String>,
-) {
-    node.wait_tools(server).await;
-    let window = open_window(program, node, era).await;
-    let item = format!("item-{}", items.len());
-    let basket = add_item(&window, server, &item).await;
-    items.push(item);
-    assert_eq!(basket, items.join(" "), "{server}, {era:?}");
-    window.cancel().await.expect("the client ends");
+/// Starts a server whose sessions each have a basket, and returns its URL.
+pub async fn start_basket() -> Option<(ServerProcess, String)> {
+    let mut basket = parts::python_server("basket.py")?;
+    let address = lasting_address();
+    basket.push(address.port().to_string());
+    Some((
+        ServerProcess::start(&basket, &[]).await,
+        format!("http://{address}/mcp"),
+    ))
 }
 
 #[tokio::test]
 #[ignore = "needs the released program: make test-upgrade"]
-async fn connect_works_across_releases_and_windows_count_once_all_members_are_upgraded() {
-    let Some(mut basket) = parts::python_server("basket.py") else {
+async fn windows_keep_their_own_sessions_across_releases() {
+    let Some((_basket, url)) = start_basket().await else {
         return;
     };
-    let address = lasting_address();
-    basket.push(address.port().to_string());
-    let _basket = ServerProcess::start(&basket, &[]).await;
-    let url = format!("http://{address}/mcp");
     let mut cluster = ClusterOptions::default().program(released()).start(3).await;
-    cluster.nodes[0]
-        .cli(&["server", "add", "shop", "--url", &url])
-        .await
-        .ok();
-    let add = [
-        "server",
-        "add",
-        "private",
-        "--url",
-        &url,
-        "--sharing",
-        "per_session",
-    ];
-    cluster.nodes[0].cli(&add).await.ok();
+    cluster.nodes[0].add_url_server("shop", &url).await;
     for node in 0..2 {
         replace_program(&mut cluster, node, None).await;
     }
     wait_released(&cluster, 0, &["node-2"]).await;
 
-    let mut shop_items = Vec::new();
+    let mut windows = Vec::new();
     for era in [Era::Legacy, Era::Modern] {
-        assert_shared(released(), &cluster.nodes[0], era, "shop", &mut shop_items).await;
-        assert_shared(binary::path(), &cluster.nodes[2], era, "shop", &mut shop_items).await;
+        for (program, node) in [
+            (released(), 0),
+            (binary::path().to_owned(), 0),
+            (binary::path().to_owned(), 2),
+        ] {
+            cluster.nodes[node].wait_tools("shop").await;
+            let window = open_window(program, &cluster.nodes[node], era).await;
+            let item = format!("item-{}", windows.len());
+            assert_eq!(add_item(&window, "shop", &item).await, item);
+            windows.push((window, item));
+        }
     }
-    // One released member is enough for the windows of a key to be one client, even at an upgraded node.
-    let mut private_items = Vec::new();
-    for _ in 0..2 {
-        assert_shared(
-            binary::path(),
-            &cluster.nodes[0],
-            Era::Modern,
-            "private",
-            &mut private_items,
-        )
-        .await;
-    }
-    let early = open_window(binary::path(), &cluster.nodes[0], Era::Modern).await;
 
     replace_program(&mut cluster, 2, None).await;
     for node in 0..3 {
         wait_released(&cluster, node, &[]).await;
     }
-    let node = &cluster.nodes[0];
-    let late = open_window(binary::path(), node, Era::Modern).await;
-    assert_eq!(add_item(&early, "private", "tea").await, "tea");
-    assert_eq!(add_item(&late, "private", "milk").await, "milk");
-    assert_eq!(add_item(&early, "private", "rice").await, "tea rice");
-
-    // The released command has no window, and a stored server keeps its sharing.
-    assert_shared(released(), node, Era::Modern, "private", &mut private_items).await;
-    for era in [Era::Legacy, Era::Modern] {
-        assert_shared(released(), node, era, "shop", &mut shop_items).await;
-        assert_shared(binary::path(), node, era, "shop", &mut shop_items).await;
+    for (window, item) in windows {
+        assert_eq!(add_item(&window, "shop", "rice").await, format!("{item} rice"));
     }
 }

@@ -103,4 +103,13 @@ impl Node {
         )
         .await;
     }
+
+    /// Waits until the servers of an earlier format have today's defaults.
+    pub async fn wait_migrated(&self) {
+        eventually("the migration of all servers", ONLINE_WITHIN, async || {
+            let steps = self.api.try_get("/api/v1/cluster/upgrade-steps").await?;
+            (steps == json!([])).then_some(())
+        })
+        .await;
+    }
 }

@@ -65,10 +65,7 @@ impl CallWithForms<'_> {
             };
             self.options.began = None;
             self.options.long_call = self.options.long_call.map(long::next_round);
-            if let Some(newer) = self.in_newer_era(&reply).await {
-                self.upstream = newer;
-                continue;
-            }
+            self.report_newer_era_needed(&reply).await;
             let reply = match self.upstream.era() {
                 Era::Legacy => url_elicitation::for_modern(Profile::of(&self.options.client), reply),
                 Era::Modern => reply,
@@ -112,17 +109,17 @@ impl CallWithForms<'_> {
         }
     }
 
-    /// The shared process after a restart in the newer era, if the tool can ask only in that era.
-    async fn in_newer_era(&self, reply: &RawReply) -> Option<UpstreamHandle> {
-        let RawReply::Error(error) = reply else {
-            return None;
-        };
-        let needs_it = ErrorObject::read(error).is_some_and(|error| is_about_era(&error));
-        if !needs_it || !self.upstreams.is_shared_older_process(&self.upstream) {
-            return None;
+    /// Lets the status advise the newer era, if the tool can ask only in that one.
+    async fn report_newer_era_needed(&self, reply: &RawReply) {
+        if let RawReply::Error(error) = reply
+            && ErrorObject::read(error).is_some_and(|error| is_about_era(&error))
+            && self.upstreams.is_shared_older_process(&self.upstream)
+        {
+            let report = self
+                .upstreams
+                .report_newer_era_needed(&self.upstream, self.options.deadline);
+            report.boxed().await;
         }
-        let newer = self.upstreams.in_newer_era(&self.upstream, self.options.deadline);
-        newer.boxed().await
     }
 
     /// The parameters of the next round, or why there is none.

@@ -58,11 +58,6 @@ impl ServerSource for Fakes {
         entry.map(|entry| entry.operation.sharing).unwrap_or_default()
     }
 
-    fn has_agent_defaults(&self, name: &ServerName) -> bool {
-        let entry = self.0.view().get(name.as_str());
-        entry.is_some_and(|entry| entry.operation.has_agent_defaults)
-    }
-
     fn call_timeout(&self, name: &ServerName, tool: &dyn Fn() -> Option<String>) -> Option<Duration> {
         let entry = self.0.view().get(name.as_str())?;
         entry.operation.call_time_max(tool().as_deref())
@@ -199,7 +194,6 @@ impl Bed {
             &store,
             Arc::new(NoSecrets),
             Default::default(),
-            Arc::new(|| troupe_protocol::cluster::ClusterFormat::CURRENT),
             troupe_protocol::id::NodeId::from_ulid(1_u128.into()),
         )
         .unwrap();

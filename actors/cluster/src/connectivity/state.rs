@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use tokio::time::Instant;
-use troupe_protocol::cluster::{ClusterFormat, Member, MemberState, Membership};
+use troupe_protocol::cluster::{Member, MemberState, Membership};
 use troupe_protocol::id::NodeId;
 
 /// A member without a link to this node, for which this node has to step aside.
@@ -14,13 +14,11 @@ pub(super) fn gives_way_to(
     membership: &Membership,
     unlinked: &BTreeSet<NodeId>,
 ) -> Option<NodeId> {
-    // Both ends compute the same order, and the greater one steps aside. Releases before format 4 never do, and a node of 0.5
-    // ranks them so.
+    // Both ends compute the same order, and the greater one steps aside.
     let rank = |member: &Member| {
         (
             Some(member.id) != leader,
             member.state == MemberState::Down,
-            member.format() >= ClusterFormat::V4,
             member.state == MemberState::Draining,
             member.id,
         )
@@ -92,11 +90,6 @@ mod tests {
             aside(3, |first| first.state = MemberState::Draining),
             [true, false]
         );
-        let outdated = |first: &mut Member| {
-            first.state = MemberState::Draining;
-            first.version = "0.3.0".to_owned();
-        };
-        assert_eq!(aside(3, outdated), [false, true]);
     }
 
     #[test]

@@ -99,7 +99,7 @@ impl RoutedRequest<'_> {
     fn head(&self, epoch: Epoch, hops: u8) -> RequestHead {
         RequestHead {
             kind: self.address.kind,
-            key: self.address.key_in(self.shared.view.load().format()).to_owned(),
+            key: self.address.key.clone(),
             epoch,
             hops,
         }

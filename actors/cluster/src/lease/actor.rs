@@ -283,7 +283,7 @@ impl LeaseActor {
             let lapse = LeaseLapse {
                 waited: self.waited,
                 overdue: since(until),
-                lasts: self.parts.timing.lasts_among(&membership),
+                lasts: self.parts.timing.lasts,
                 is_sole_voter: is_sole_voter(self.parts.shared.node_id, &membership),
             };
             tracing::warn!("{lapse}");

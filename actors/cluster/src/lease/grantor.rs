@@ -62,8 +62,6 @@ pub(crate) struct TurnBegin {
 /// The leader's side of leases.
 pub(crate) struct LeaseGrantor<W> {
     timing: LeaseTiming,
-    /// How long the leases last that are granted now.
-    lasts: Duration,
     /// When the leases that other leaders gave are over.
     others_over_at: Instant,
     /// When the leases that this node gave in earlier turns are over.
@@ -91,12 +89,10 @@ impl<W> LeaseGrantor<W> {
         } else {
             Duration::ZERO
         };
-        let lasts = timing.lasts_among(applied);
-        let others_over_at = begin.elected_at + lasts.saturating_sub(silence);
-        let own_former_over_at = begin.own_round_at + lasts;
+        let others_over_at = begin.elected_at + timing.lasts.saturating_sub(silence);
+        let own_former_over_at = begin.own_round_at + timing.lasts;
         Self {
             timing,
-            lasts,
             others_over_at,
             own_former_over_at,
             floor: applied.epoch,
@@ -153,7 +149,6 @@ impl<W> LeaseGrantor<W> {
     pub fn applied(&mut self, membership: &Membership, now: Instant) -> Vec<GrantorEffect<W>> {
         if membership.epoch > self.applied {
             self.applied = membership.epoch;
-            self.lasts = self.timing.lasts_among(membership);
             self.members = membership.members.keys().copied().collect();
         }
         self.advance(now).into_iter().collect()
@@ -161,7 +156,7 @@ impl<W> LeaseGrantor<W> {
 
     /// The voters say that no other leader began a confirmed round after this time.
     pub fn witnessed(&mut self, last_round_at: Instant, now: Instant) -> Vec<GrantorEffect<W>> {
-        self.others_over_at = self.others_over_at.min(last_round_at + self.lasts);
+        self.others_over_at = self.others_over_at.min(last_round_at + self.timing.lasts);
         self.advance(now).into_iter().collect()
     }
 
@@ -241,7 +236,7 @@ impl<W> LeaseGrantor<W> {
         let Some(settled) = renewal.settled.filter(|settled| *settled >= needed) else {
             return RenewalResponse::Behind(needed);
         };
-        let ends = round.at + self.lasts;
+        let ends = round.at + self.timing.lasts;
         let gone_at = ends + self.timing.grace;
         let holder = self
             .holders

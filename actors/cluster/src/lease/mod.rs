@@ -54,8 +54,6 @@ mod witness;
 
 use std::time::Duration;
 
-use troupe_protocol::cluster::{ClusterFormat, Membership};
-
 pub(crate) use actor::{LeaseDependencies, child};
 pub(crate) use holder::LeaseHolder;
 pub(crate) use lapse::is_sole_voter;
@@ -68,8 +66,6 @@ pub(crate) use witness::serve as serve_leaders;
 pub struct LeaseTiming {
     /// From when the leader sent what a majority confirmed to the end of the lease.
     pub lasts: Duration,
-    /// The same while the membership names a release before 0.3. A leader of 0.5 then waits only this long for the leases of others.
-    pub lasts_before_v3: Duration,
     /// What a node may take to stop when its lease has ended, and clocks may differ in speed meanwhile.
     pub grace: Duration,
     /// How often a node renews a lease that it got; one that it did not get it asks for twice as often. This and
@@ -82,23 +78,10 @@ pub struct LeaseTiming {
     pub round_serves: Duration,
 }
 
-impl LeaseTiming {
-    /// How long leases last among these members. A leader has applied all that its predecessors knew, and a cluster must not return
-    /// to an earlier format; so no earlier lease is longer.
-    fn lasts_among(&self, membership: &Membership) -> Duration {
-        if membership.format() >= ClusterFormat::V3 {
-            self.lasts
-        } else {
-            self.lasts_before_v3
-        }
-    }
-}
-
 impl Default for LeaseTiming {
     fn default() -> Self {
         Self {
             lasts: Duration::from_millis(1_100),
-            lasts_before_v3: Duration::from_millis(1_100),
             grace: Duration::from_millis(150),
             renew_every: Duration::from_millis(244),
             silence_before_election: Duration::from_millis(600),

@@ -254,7 +254,11 @@ fn agree(
     }
     let wire_version = negotiate(shared.settings.wire_versions, theirs).map_err(HandshakeError::Refused)?;
     shared.let_in(certified).map_err(HandshakeError::Refused)?;
-    check_version(theirs).map_err(HandshakeError::Refused)?;
+    let version = check_version(theirs).map_err(HandshakeError::Refused)?;
+    if let Some(gate) = &*shared.gate.read() {
+        gate.check_release(certified, version)
+            .map_err(HandshakeError::Refused)?;
+    }
     compare_timing(shared.settings.timing, theirs).map_err(HandshakeError::Refused)?;
     Ok(LinkAgreement {
         peer: PeerStart {

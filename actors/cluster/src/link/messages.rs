@@ -61,6 +61,14 @@ pub trait PeerFilter: Send + Sync + 'static {
     /// # Errors
     /// The reason for the refusal, which the other node receives.
     fn let_in(&self, node: NodeId) -> Result<(), ServiceError>;
+
+    /// Checks that the cluster can have a link to a node of this release.
+    ///
+    /// # Errors
+    /// The reason for the refusal, which the other node receives.
+    fn check_release(&self, _node: NodeId, _version: &str) -> Result<(), ServiceError> {
+        Ok(())
+    }
 }
 
 /// This node's links to all others. Cheap to clone.

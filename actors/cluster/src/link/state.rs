@@ -241,10 +241,12 @@ pub(super) fn negotiate(ours: (u16, u16), hello: &Hello) -> Result<u16, ServiceE
 }
 
 /// Refuses a node from before [`ClusterFormat::OLDEST_PEER`]. It would ignore restrictions that this node
-/// stores.
-pub(super) fn check_version(hello: &Hello) -> Result<(), ServiceError> {
+/// stores. Returns the version of any other node.
+pub(super) fn check_version(hello: &Hello) -> Result<&str, ServiceError> {
     let release = match hello.version.as_deref() {
-        Some(version) if ClusterFormat::of_release(version) >= ClusterFormat::OLDEST_PEER => return Ok(()),
+        Some(version) if ClusterFormat::of_release(version) >= ClusterFormat::OLDEST_PEER => {
+            return Ok(version);
+        }
         Some(version) => version,
         None => "0.4 or earlier",
     };
@@ -333,8 +335,8 @@ mod tests {
             version: Some(version.to_owned()),
             ..hello(4, 1, 1)
         };
-        check_version(&naming("0.5.0")).unwrap();
-        for old in [naming("0.4.0"), hello(4, 1, 1)] {
+        check_version(&naming("0.6.0")).unwrap();
+        for old in [naming("0.5.0"), hello(4, 1, 1)] {
             let refused = check_version(&old).unwrap_err();
             assert_eq!(refused.code, Code::WireVersionUnsupported);
         }

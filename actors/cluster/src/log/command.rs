@@ -52,11 +52,11 @@ pub enum MemberCommand {
     /// A member is none any more.
     Remove { id: NodeId },
     /// The server processes that a member keeps from now on, by the keys of their addresses. Those that it does not own are left out.
-    /// Only in clusters of format 3.
+    /// Only in logs of format 6 and earlier.
     Keep { id: NodeId, keys: BTreeSet<String> },
-    /// The labels and the zone of a member. From format 4 on.
+    /// The labels and the zone of a member.
     SetLabels { id: NodeId, labels: NodeLabels },
-    /// Changes of placements. One that was decided on another revision is left out. From format 4 on.
+    /// Changes of placements. One that was decided on another revision is left out.
     Place(AsJson<Vec<PlacementChange>>),
 }
 

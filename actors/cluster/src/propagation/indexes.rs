@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use troupe_protocol::cluster::{ClusterFormat, MemberState};
+use troupe_protocol::cluster::MemberState;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
@@ -30,9 +30,7 @@ impl ClusterHandle {
         let mut waits = Vec::new();
         for change in &notes.index_changes {
             for member in membership.members.values() {
-                let answers = membership.format() >= ClusterFormat::V6
-                    && member.state != MemberState::Down
-                    && !notes.unconfirmed.contains(&member.name);
+                let answers = member.state != MemberState::Down && !notes.unconfirmed.contains(&member.name);
                 if answers || member.id == self.node_id() {
                     waits.push(self.wait_for_index(member.id, change, deadline));
                 }

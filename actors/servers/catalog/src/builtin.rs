@@ -93,10 +93,8 @@ pub(super) fn in_memory(texts: &[&str], is_builtin: bool) -> io::Result<CatalogC
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-    use troupe_protocol::server::{Operation, Sharing};
+    use troupe_protocol::server::Sharing;
     use troupe_registry::install;
-    use troupe_registry::recipe::{has_unsafe_argument, lacks_data_place};
 
     use super::*;
 
@@ -146,28 +144,6 @@ mod tests {
             };
             assert_eq!(keeps_no_files(&transport), expected, "{line}");
         }
-    }
-
-    #[test]
-    fn recipes_know_the_faults_of_servers_without_the_sandbox() {
-        let recipe = |name: &str| {
-            let mut manifests = PACKAGE_RECIPES.iter();
-            manifests.find(|manifest| manifest.short_name() == name).unwrap()
-        };
-        let operation = |argument: &str, variable: &str| -> Operation {
-            let transport = json!({ "type": "stdio", "command": "npx", "args": [argument], "env": { variable: "/data" } });
-            Operation {
-                transport: serde_json::from_value(transport).unwrap(),
-                ..Operation::default()
-            }
-        };
-        let faulty = operation("--no-sandbox", "OTHER");
-        let mended = operation("--headless", "MEMORY_FILE_PATH");
-        assert!(lacks_data_place(recipe("memory"), &faulty));
-        assert!(!lacks_data_place(recipe("memory"), &mended));
-        assert!(!lacks_data_place(recipe("playwright"), &faulty));
-        assert!(has_unsafe_argument(recipe("playwright"), &faulty));
-        assert!(!has_unsafe_argument(recipe("playwright"), &mended));
     }
 
     #[test]

@@ -41,9 +41,6 @@ pub enum EraPolicy {
     OfAnsweringClient,
     /// In the legacy one, where the process can ask all clients.
     LegacyFirst,
-    /// For commands of release 0.4 and earlier: the same, unless the first call needs the modern one or the server has modern tasks.
-    /// With such tasks, legacy clients that accept requests share a second process.
-    LegacyUnlessTasks,
     /// In the one that an administrator has chosen.
     Chosen(Era),
 }
@@ -75,17 +72,13 @@ impl EraPolicy {
             _ if operation.sharing == Sharing::PerSession => Self::OfClient,
             Some(McpGeneration::Auto) if operation.stateless => Self::OfClient,
             _ if operation.process_per_capabilities => Self::OfAnsweringClient,
-            Some(McpGeneration::Auto) => Self::LegacyFirst,
-            None => Self::LegacyUnlessTasks,
+            Some(McpGeneration::Auto) | None => Self::LegacyFirst,
         }
     }
 
     /// Whether the first process or connection begins in the legacy generation.
     pub fn prefers_legacy(self) -> bool {
-        matches!(
-            self,
-            Self::LegacyFirst | Self::LegacyUnlessTasks | Self::Chosen(Era::Legacy)
-        )
+        matches!(self, Self::LegacyFirst | Self::Chosen(Era::Legacy))
     }
 }
 
@@ -114,10 +107,7 @@ pub enum TestFiles {
 }
 
 fn session_sharing(operation: &Operation) -> Option<Sharing> {
-    if !matches!(
-        operation.transport,
-        Some(Transport::StreamableHttp { .. } | Transport::Sse { .. })
-    ) {
+    if !operation.has_url() {
         return None;
     }
     let is_default = operation.sharing.is_shared() && operation.sharing_chosen == Some(false);

@@ -83,8 +83,8 @@ pub trait ServerSource: Send + Sync + 'static {
         false
     }
 
-    /// Whether this server was registered with the defaults for agents, such as their longer timeout.
-    fn has_agent_defaults(&self, _name: &ServerName) -> bool {
+    /// Whether this server still lacks today's defaults, during a rolling upgrade.
+    fn awaits_migration(&self, _name: &ServerName) -> bool {
         false
     }
 

@@ -13,9 +13,7 @@ use async_compression::tokio::bufread::{GzipDecoder, GzipEncoder};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use tokio::io::AsyncReadExt;
-use troupe_cluster::ClusterHandle;
 use troupe_outbound::FilePersistence;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::{InstalledPackage, ServerName};
 use troupe_registry::package_locks::{StoredLock, tree};
 use troupe_runtime::Deadline;
@@ -67,7 +65,6 @@ pub enum LockError {
 pub struct PackageLocks {
     store: Store,
     tree: ReplicatedTree<StoredLock>,
-    cluster: ClusterHandle,
     servers: Arc<dyn ServerSource>,
 }
 
@@ -83,11 +80,10 @@ pub fn open_trees(store: &Store) {
 }
 
 impl PackageLocks {
-    pub fn new(store: &Store, cluster: ClusterHandle, servers: Arc<dyn ServerSource>) -> Self {
+    pub fn new(store: &Store, servers: Arc<dyn ServerSource>) -> Self {
         Self {
             store: store.clone(),
             tree: tree(store),
-            cluster,
             servers,
         }
     }
@@ -154,16 +150,12 @@ impl PackageLocks {
         }
     }
 
-    /// Does nothing while a member has not started since release 0.3: it may have the installation whose versions must win.
     async fn replace(
         &self,
         key: &str,
         version: Option<RecordVersion>,
         lock: Option<&StoredLock>,
     ) -> Result<(), WriteError> {
-        if self.cluster.membership().format() < ClusterFormat::V4 {
-            return Ok(());
-        }
         let mut batch = RecordBatch::default();
         self.tree.guard_into(&mut batch, key, version);
         match lock {

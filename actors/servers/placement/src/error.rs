@@ -5,7 +5,6 @@ use std::io;
 use tokio::task::JoinError;
 use troupe_blobs::BlobError;
 use troupe_cluster::ClusterError;
-use troupe_protocol::cluster::FormatError;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::server::ServerName;
 use troupe_registry::RegistryError;
@@ -14,9 +13,7 @@ use troupe_store::{StoreError, WriteError};
 /// The texts name no paths, because every user of a server may read them.
 #[derive(Debug, thiserror::Error)]
 pub enum PlacementError {
-    #[error(
-        "server {0} has no node to leave. Only enabled servers with a command have one, once all nodes run release 0.4 or later"
-    )]
+    #[error("server {0} has no node to leave. Only enabled servers with a command have one")]
     NotPlaced(ServerName),
     #[error("no node has the name or label {0}; start a node with --label {0}, or change --on of the server")]
     NoNodeMatches(String),
@@ -81,8 +78,6 @@ pub enum PlacementError {
     #[error(transparent)]
     Cluster(#[from] ClusterError),
     #[error(transparent)]
-    Format(#[from] FormatError),
-    #[error(transparent)]
     Registry(#[from] RegistryError),
     #[error(transparent)]
     Write(#[from] WriteError),
@@ -116,7 +111,6 @@ impl Coded for PlacementError {
             }
             Self::Overtaken => Code::WriteConflict,
             Self::NoReport(_) => Code::NodeUnreachable,
-            Self::Format(error) => error.code(),
             Self::Cluster(error) => error.code(),
             Self::Registry(error) => error.code(),
             Self::Write(error) => error.code(),

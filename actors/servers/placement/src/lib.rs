@@ -10,16 +10,18 @@
 //! # Layout
 //! - `needs`: what a server asks of its nodes; `record`: who has its files; `plan`: the decisions. All pure
 //! - `planner`: the leader's loop; `reconciler`: each node's loop; `moves`: planned moves; `rebalance`: which of them spread the servers
+//! - `migration`: today's defaults for servers of earlier formats, on the nodes that have their files
 //! - `wire`: what nodes ask each other; `peers`: their answers
 //! - `home`: private home folders: copied, taken over, set aside, backed up; `copies`: what such a copy consists of
 //! - `report`: what people see; `context`: what all of these use; `parts`: how they reach each other; `error`
 //!
-//! State: replicated (placements; tree `server_files`), from cluster format 4 on. The files are local, with a copy on a second node.
+//! State: replicated (placements; tree `server_files`). The files are local, with a copy on a second node.
 
 mod context;
 mod copies;
 mod error;
 mod home;
+mod migration;
 mod moves;
 mod needs;
 mod parts;
@@ -113,7 +115,7 @@ impl PlacementHandle {
     /// The moves that would spread the servers evenly now, without those in `failed`.
     ///
     /// # Errors
-    /// Without a majority, while a member has release 0.5, or when a node that is up does not report.
+    /// Without a majority, or when a node that is up does not report.
     #[boxed_future]
     pub async fn plan_rebalance(
         &self,
@@ -226,12 +228,14 @@ impl PlacementHandle {
         self.0.eraser().erase_homes(identities, spared_from).await
     }
 
-    /// Waits until the servers on nodes that are up have their restored files.
+    /// Waits until the servers on nodes that are up have their restored files, and today's defaults.
     ///
     /// # Errors
     /// At the deadline.
     pub async fn restored(&self, deadline: Deadline) -> Result<(), PlacementError> {
-        self.0.backups().restored(deadline).await
+        self.0.backups().restored(deadline).await?;
+        migration::wait_until_done(&self.0, deadline).await;
+        Ok(())
     }
 }
 
@@ -245,6 +249,7 @@ impl Actor for PlacementActor {
         peers::serve(&self.0);
         ctx.spawn_untraced("place servers", planner::run(Arc::clone(&self.0)));
         ctx.spawn_untraced("look after servers", reconciler::run(Arc::clone(&self.0)));
+        ctx.spawn_untraced("migrate servers", migration::run(Arc::clone(&self.0)));
         ctx.spawn_untraced(
             "delete expired belongings",
             home::expiry::run(Arc::clone(&self.0)),

@@ -22,7 +22,9 @@ pub(crate) struct ServerRequirements {
     pub has_write_path: bool,
     /// Whether all callers share its process.
     pub is_shared: bool,
-    /// False for a server that release 0.3 stored: it fails over without the files that Troupe cannot carry, as it did there.
+    pub awaits_migration: bool,
+    /// False for a server of format 3 until its migration. The hash of its name gives its node, and it fails over without the
+    /// files that Troupe cannot carry.
     pub stays_with_files: bool,
     /// Its record, if it has ever had a private home folder.
     pub files: Option<FilesRecord>,
@@ -41,8 +43,6 @@ pub(crate) enum LocalFiles {
     Written,
     #[error("its private home folder is larger than upstream.home_bytes_max")]
     TooLarge,
-    #[error("the private home folders of its users are on several nodes")]
-    Scattered,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -77,6 +77,7 @@ impl ServerRequirements {
             is_sandboxed: sandbox.is_some(),
             has_write_path: sandbox.is_some_and(|sandbox| !sandbox.allow_write.is_empty()),
             is_shared: operation.sharing.is_shared() && operation.accounts.are_shared(),
+            awaits_migration: operation.awaits_migration(),
             stays_with_files: operation.stays_with_files,
             written_on: files.as_ref().and_then(|files| files.written_on),
             data_path: operation.data_path.clone().unwrap_or_default(),
@@ -134,7 +135,7 @@ impl ServerRequirements {
         {
             Some(LocalFiles::Named(named_by.clone()))
         } else if self.is_sandboxed {
-            self.spreads_people().then_some(LocalFiles::Scattered)
+            None
         } else {
             self.written_on.map(|_| LocalFiles::Written)
         }
@@ -192,7 +193,7 @@ impl ServerRequirements {
             return None;
         }
         let Some(files) = &self.files else {
-            // Release 0.3 may have left files, which their node has not claimed yet.
+            // Format 3 has no records: its node may have files that it has not claimed yet.
             return (!self.stays_with_files).then_some(NO_COPY);
         };
         if !files.is_restored && membership.is_alive(files.holder) {

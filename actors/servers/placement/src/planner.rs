@@ -10,7 +10,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use tokio::time::Instant;
 use troupe_protocol::api::Severity;
-use troupe_protocol::cluster::{ClusterFormat, Generation, Membership, Placement, PlacementChange};
+use troupe_protocol::cluster::{Generation, Membership, Placement, PlacementChange};
 use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;
 use troupe_runtime::clock;
@@ -75,9 +75,7 @@ impl Planner {
         let membership = self.shared.cluster.membership();
         let long_up = self.note_members(&membership);
         let shared = Arc::clone(&self.shared);
-        // A member that has not started since release 0.3 may have homes that it has not claimed. Until it has, servers keep the
-        // nodes that their names give them.
-        if membership.format() < ClusterFormat::V4 || !shared.cluster.leads() {
+        if !shared.cluster.leads() {
             self.silent.clear();
             // An election changes no epoch.
             return Ok(UNSETTLED_PAUSE);
@@ -88,9 +86,9 @@ impl Planner {
             .entries()
             .filter_map(|entry| shared.needs_of(entry))
             .collect();
-        // Release 0.3 may have left a home of a disabled server, and so may a backup.
+        // A disabled server needs a node for the home of a backup, and for its migration.
         servers.retain(|needs| {
-            let may_have_files = needs.is_carried() && (!needs.stays_with_files || needs.files.is_some());
+            let may_have_files = needs.awaits_migration || (needs.is_carried() && needs.files.is_some());
             let is_placed = membership.placements.contains_key(needs.name.as_str())
                 || needs.former_placement(&membership).is_some();
             needs.is_enabled || may_have_files || is_placed

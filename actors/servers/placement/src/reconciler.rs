@@ -14,7 +14,6 @@ use troupe_runtime::Ticker;
 
 use crate::context::{InstalledAhead, PlacementContext};
 use crate::error::PlacementError;
-use crate::needs::ServerRequirements;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const CLEANUP_INTERVAL: Duration = Duration::from_secs(5);
@@ -110,32 +109,13 @@ impl LocalReconciler<'_> {
             {
                 tasks.push(ReconcileTask::StartReplica);
             }
-        } else if placement.second == Some(self.context.own)
-            && operation.enabled
-            && self.has_turn_to_install(entry)
-        {
+        } else if placement.second == Some(self.context.own) && operation.enabled {
             tasks.push(ReconcileTask::Install);
         }
         if tidies && operation.sandbox.is_some() {
             tasks.push(ReconcileTask::Tidy);
         }
         tasks
-    }
-
-    /// The versions with which a server runs must be known before another node resolves any.
-    fn has_turn_to_install(self, entry: &ServerEntry) -> bool {
-        if entry.operation.stays_with_files {
-            return true;
-        }
-        let Some(needs) = self
-            .context
-            .needs_of(entry)
-            .filter(ServerRequirements::is_carried)
-        else {
-            return true;
-        };
-        let copy = needs.files.and_then(|files| files.copy);
-        copy.is_some_and(|copy| copy.nodes.contains(&self.context.own))
     }
 
     async fn carry_out(self, name: ServerName, task: ReconcileTask) -> (ServerName, ReconcileTask) {
@@ -165,17 +145,6 @@ impl LocalReconciler<'_> {
     async fn hold_files(self, name: &ServerName) -> Result<(), PlacementError> {
         self.context.acquirer().acquire(name).await?;
         self.context.upstreams.local_servers().check_writes(name).await;
-        // Publishes the versions of an installation of release 0.3, before the second node gets a copy and installs.
-        if !self.context.placed(name)?.0.stays_with_files
-            && self
-                .context
-                .upstreams
-                .local_servers()
-                .processes(name)
-                .are_running()
-        {
-            let _ = self.install_ahead(name).await; // the copy does not depend on it
-        }
         self.context.copier().publish_copy(name).await
     }
 

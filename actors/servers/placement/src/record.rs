@@ -53,6 +53,9 @@ pub struct FilesRecord {
     /// The change of the package after which a process was last allowed to start. A later snapshot would have its changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) started_change: Option<Timestamp>,
+    /// The nodes that may have homes which the holder has yet to gather, after the server's migration. From format 7 on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) scattered_on: Vec<NodeId>,
 }
 
 /// A copy of a server's private home folders.
@@ -117,6 +120,7 @@ impl FilesRecord {
             trouble: None,
             revertible: None,
             started_change: None,
+            scattered_on: Vec::new(),
         }
     }
 

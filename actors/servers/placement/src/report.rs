@@ -1,7 +1,7 @@
 //! What people see of placements.
 
 use troupe_protocol::api::{Remedy, RemedyAction, Warning, WarningCode, WarningScope};
-use troupe_protocol::cluster::{ClusterFormat, Membership, Placement};
+use troupe_protocol::cluster::{Membership, Placement};
 use troupe_protocol::server::{ServerName, ServerPlacement};
 
 use crate::context::PlacementContext;
@@ -58,10 +58,6 @@ impl PlacementReporter<'_> {
     pub fn warnings(self) -> Vec<Warning> {
         let membership = self.context.cluster.membership();
         let registry = self.context.registry.view();
-        // The planner places nothing yet.
-        if membership.format() < ClusterFormat::V4 {
-            return Vec::new();
-        }
         let mut warnings = Vec::new();
         for needs in registry
             .enabled()
@@ -243,30 +239,7 @@ impl PlacementReporter<'_> {
                 .with_remedy(remedy),
             );
         }
-        let may_move = !needs.stays_with_files && needs.on.is_none() && membership.members.len() > 1;
-        if !may_move {
-            return None;
-        }
-        let files = needs.local_files()?;
-        let written_on = if files == LocalFiles::Written {
-            needs.written_on
-        } else {
-            None
-        };
-        let node = self.context.cluster.name_of(written_on.unwrap_or(placement.home));
-        let reason = format!("the server answers without some of its files when it leaves {node}: {files}");
-        let remedy = choose_placement(format!(
-            "to keep it there, run `troupe server set {name} --on {node}`; if these files do not matter, set --stateless"
-        ));
-        Some(
-            Warning::new(
-                WarningCode::ServerFilesLocal,
-                WarningScope::Setup,
-                format!("{name} has local files"),
-                reason,
-            )
-            .with_remedy(remedy),
-        )
+        None
     }
 }
 

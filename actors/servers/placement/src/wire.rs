@@ -46,9 +46,9 @@ pub(crate) enum PlacementRequest {
     Keep(ServerName, HomeCopy),
     /// The bytes of a copy from an offset on, as they are.
     Piece(ServerName, BlobId, u64),
-    /// Has the holder of the server's files bring back the last copy that was made between calls. From cluster format 5 on.
+    /// Has the holder of the server's files bring back the last copy that was made between calls.
     Revert(ServerName),
-    /// For each server of the node, its [`LocalFacts`]. From cluster format 6 on.
+    /// For each server of the node, its [`LocalFacts`].
     Facts(Vec<ServerName>),
 }
 

@@ -1,7 +1,6 @@
 //! What can be wrong with a request to the registry.
 
 use troupe_protocol::access::TemplateError;
-use troupe_protocol::cluster::FormatError;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::server::{FieldError, InvalidServerName, ServerName};
 
@@ -70,9 +69,6 @@ pub enum RegistryError {
         /// What is wrong and what would be right, as a predicate of the field: "must not be empty".
         detail: String,
     },
-    /// A setting needs a newer format of the cluster.
-    #[error(transparent)]
-    Format(#[from] FormatError),
     /// A reference to a secret cannot be read.
     #[error("`{field}`: {source}")]
     Template {
@@ -179,7 +175,6 @@ impl Coded for RegistryError {
             Self::Field { .. } | Self::Query { .. } | Self::Limit(_) | Self::DataHidden { .. } => {
                 Code::InvalidField
             }
-            Self::Format(error) => error.code(),
             Self::Template { .. } => Code::InvalidSecretTemplate,
             Self::Disabled { .. } => Code::ServerDisabled,
             Self::NoTransport { .. } => Code::NoTransport,

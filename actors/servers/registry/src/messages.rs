@@ -7,7 +7,6 @@ use std::time::Duration;
 use arc_swap::{ArcSwap, Guard};
 use tokio::sync::broadcast;
 use troupe_protocol::access::Principal;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::Coded;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::{
@@ -19,8 +18,6 @@ use troupe_store::Store;
 use crate::data_path::{CommandFiles, DataPaths};
 use crate::error::RegistryError;
 use crate::import::ImportContext;
-use crate::options;
-use crate::placement::PlacementSettings;
 use crate::secrets::SecretSealer;
 use crate::soft_deleted::{SoftDeleted, SoftDeletedTree};
 use crate::state::Installation;
@@ -48,9 +45,6 @@ pub enum RegistryEvent {
     Imported { count: u32 },
 }
 
-/// Reads the format that all members of the cluster understand.
-pub type CurrentFormat = Arc<dyn Fn() -> ClusterFormat + Send + Sync>;
-
 type RegistryReply<T> = Reply<Result<T, RegistryError>>;
 
 /// Messages to the registry.
@@ -76,6 +70,12 @@ pub enum RegistryMessage {
     Restart {
         name: ServerName,
         /// Where the entry goes.
+        reply: RegistryReply<Arc<ServerEntry>>,
+    },
+    /// Give a server today's defaults.
+    Migrate {
+        name: ServerName,
+        has_sessions_of_people: bool,
         reply: RegistryReply<Arc<ServerEntry>>,
     },
     /// Publish a version of a server.
@@ -118,7 +118,6 @@ pub struct RegistryHandle {
     aside: SoftDeletedTree,
     store: Store,
     sealer: Arc<dyn SecretSealer>,
-    format: CurrentFormat,
     node: NodeId,
 }
 
@@ -140,7 +139,6 @@ impl RegistryHandle {
         mailbox: Mailbox<RegistryMessage>,
         store: Store,
         sealer: Arc<dyn SecretSealer>,
-        format: CurrentFormat,
         node: NodeId,
     ) -> (Self, Arc<RegistryContext>) {
         let (events, _) = broadcast::channel(EVENTS_MAX);
@@ -155,16 +153,10 @@ impl RegistryHandle {
                 aside: SoftDeletedTree::new(&store),
                 store,
                 sealer,
-                format,
                 node,
             },
             shared,
         )
-    }
-
-    /// The format of the cluster, which decides whether servers are placed.
-    pub fn cluster_format(&self) -> ClusterFormat {
-        (self.format)()
     }
 
     /// The node at which the paths in new commands are meant.
@@ -176,7 +168,6 @@ impl RegistryHandle {
     pub fn command_files(&self, server: &ServerEntry) -> CommandFiles {
         let paths = DataPaths {
             node: self.node,
-            format: self.cluster_format(),
             sealer: &*self.sealer,
             new_secrets: &[],
         };
@@ -261,7 +252,6 @@ impl RegistryHandle {
     /// # Errors
     /// When the name is taken or no slug, a field is wrong, or the entry or its secrets cannot be stored.
     pub async fn register(&self, new: NewServer, by: &Principal) -> Result<Arc<ServerEntry>, RegistryError> {
-        PlacementSettings::of_patch(&options::of_new(&new)).check_format(self.cluster_format())?;
         let new = Box::new(new);
         let owner = by.name.clone();
         self.ask(
@@ -284,6 +274,25 @@ impl RegistryHandle {
         .await
     }
 
+    /// Gives a server that [awaits it](troupe_protocol::server::Operation::awaits_migration) today's defaults. The paths
+    /// that it names then bind it to this node.
+    ///
+    /// # Errors
+    /// When there is no such server, or the change cannot be stored.
+    pub async fn migrate(
+        &self,
+        name: &ServerName,
+        has_sessions_of_people: bool,
+    ) -> Result<Arc<ServerEntry>, RegistryError> {
+        let name = name.clone();
+        let message = |reply| RegistryMessage::Migrate {
+            name,
+            has_sessions_of_people,
+            reply,
+        };
+        self.ask(message, CHANGE_TIMEOUT).await
+    }
+
     /// Changes a server.
     ///
     /// # Errors
@@ -293,7 +302,6 @@ impl RegistryHandle {
         name: &ServerName,
         patch: ServerPatch,
     ) -> Result<Arc<ServerEntry>, RegistryError> {
-        PlacementSettings::of_patch(&patch).check_format(self.cluster_format())?;
         let name = name.clone();
         let patch = Box::new(patch);
         self.ask(

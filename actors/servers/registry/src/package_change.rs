@@ -4,7 +4,6 @@
 use std::sync::Arc;
 
 use troupe_outbound::runner::PackageRunner;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::{
     FormerCommand, LastUpgrade, Libraries, Operation, ServerEntry, ServerName, Transport,
 };
@@ -20,7 +19,6 @@ pub(crate) fn record_in(
     change: &mut RegistryChange,
     state: &RegistryState,
     store: &Store,
-    format: ClusterFormat,
 ) -> Vec<(ServerName, String)> {
     let mut notes = Vec::new();
     for record in &mut change.puts {
@@ -31,8 +29,7 @@ pub(crate) fn record_in(
         else {
             continue;
         };
-        // A node of release 0.5 would take no snapshot, and would undo only the libraries.
-        if format >= ClusterFormat::V6 && has_other_package(&stored.operation, &record.operation) {
+        if has_other_package(&stored.operation, &record.operation) {
             let record = Arc::make_mut(record);
             record_undo(&mut record.operation, &stored, has_answered(store, &stored));
             // The former arguments may refer to secrets.

@@ -1,7 +1,7 @@
 //! The settings that say on which nodes a process may run, and in which generation of MCP a server is called.
 //! Which node runs it is decided by `troupe_placement`.
 
-use troupe_protocol::cluster::{ClusterFormat, LABEL_BYTES_MAX};
+use troupe_protocol::cluster::LABEL_BYTES_MAX;
 use troupe_protocol::server::{McpGeneration, Operation, ServerPatch, Transport};
 use troupe_protocol::text::shortened;
 
@@ -37,14 +37,6 @@ impl PlacementSettings {
         } else {
             self.replicas.filter(|count| *count != 1).map(|_| "replicas")
         }
-    }
-
-    /// Nothing is placed while a member has not started since release 0.3, so these settings would have no effect.
-    pub fn check_format(&self, format: ClusterFormat) -> Result<(), RegistryError> {
-        if self.first_set().is_some() {
-            format.require(ClusterFormat::V4, "setting `on`, `stateless` or `replicas`")?;
-        }
-        Ok(())
     }
 
     /// Applies the settings to an operation that has its final transport.
@@ -107,8 +99,7 @@ fn checked_on(on: &str) -> Result<Option<String>, RegistryError> {
     Ok((!on.is_empty()).then(|| on.to_owned()))
 }
 
-/// Sets what follows from the transport and the stored server. A new process stays with its files; one that release 0.3 stored keeps failing over.
-/// One that release 0.4 stored keeps its generation, and one that release 0.5 stored keeps its defaults.
+/// Sets what follows from the transport and the stored server. Only the migration changes the marks of an earlier format.
 pub(crate) fn follow_transport(operation: &mut Operation, stored: Option<&Operation>) {
     operation.has_agent_defaults = stored.is_none_or(|stored| stored.has_agent_defaults);
     if let Some(stored) = stored {
@@ -162,9 +153,6 @@ mod tests {
         let none = settings(json!({ "on": "", "stateless": false, "replicas": 1 }));
         none.apply(&mut operation).unwrap();
         assert_eq!(operation, process());
-        assert!(none.check_format(ClusterFormat::V3).is_ok());
-        assert!(all.check_format(ClusterFormat::V3).is_err());
-        assert!(all.check_format(ClusterFormat::V4).is_ok());
     }
 
     #[test]
@@ -182,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_process_of_an_earlier_release_does_not_stay_with_its_files() {
+    fn only_a_process_that_awaits_its_migration_does_not_stay_with_its_files() {
         let stays = |stored: Option<&Operation>| {
             let mut operation = process();
             follow_transport(&mut operation, stored);

@@ -9,7 +9,6 @@ use std::sync::Arc;
 use troupe_adapters::openapi::DescriptionStore;
 use troupe_protocol::access::{SecretName, SecretTemplate};
 use troupe_protocol::capacity::Capacity;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::{
     ClearText, GrpcSource, McpGeneration, NewServer, OpenApiSource, SandboxChange, ServerEntry, ServerJson,
@@ -23,10 +22,9 @@ use crate::dependents::DependentRecords;
 use crate::draft::check::check_accounts;
 use crate::draft::{self, DraftTransport, DraftValue, DraftValues, LOCAL_NAMESPACE, seal};
 use crate::error::RegistryError;
-use crate::options;
 use crate::package_change;
 use crate::passed_headers;
-use crate::placement::{self, PlacementSettings};
+use crate::placement;
 use crate::secrets::SecretSealer;
 use crate::shell::{digest_of, registration_of};
 use crate::state::{RegistryChange, RegistryState, unused_version};
@@ -41,7 +39,6 @@ pub struct RegistryDraft {
     dates: LibraryDates,
     documents: DescriptionStore,
     sealer: Arc<dyn SecretSealer>,
-    format: ClusterFormat,
     node: NodeId,
     /// The OpenAPI documents and gRPC descriptors of servers whose own have changed; `None` if they have none any more.
     descriptions: BTreeMap<ServerName, Option<String>>,
@@ -59,7 +56,6 @@ impl RegistryDraft {
         store: &Store,
         sealer: Arc<dyn SecretSealer>,
         capacity: Capacity,
-        format: ClusterFormat,
         node: NodeId,
     ) -> Result<Self, RegistryError> {
         let mut storage = RegistryStorage::new(store);
@@ -75,7 +71,6 @@ impl RegistryDraft {
             state,
             documents: DescriptionStore::new(store),
             sealer,
-            format,
             node,
             descriptions: BTreeMap::new(),
             batch: RecordBatch::default(),
@@ -111,8 +106,8 @@ impl RegistryDraft {
             labels: operation.labels,
             call_timeout_ms: operation.call_timeout_ms,
             start_timeout_ms: operation.start_timeout_ms,
-            // Servers of release 0.3 name their sharing, because another cluster would give them the new default.
-            sharing: (operation.sharing_chosen != Some(false)).then_some(operation.sharing),
+            sharing: (operation.sharing_chosen == Some(true) || !operation.sharing.is_shared())
+                .then_some(operation.sharing),
             pass_headers: operation.pass_headers,
             accounts: Some(operation.accounts).filter(|accounts| !accounts.are_shared()),
             token_audience: operation.token_audience,
@@ -249,7 +244,6 @@ impl RegistryDraft {
         wanted: &NewServer,
         by: &str,
     ) -> Result<Vec<SecretName>, RegistryError> {
-        PlacementSettings::of_patch(&options::of_new(wanted)).check_format(self.format)?;
         let named = NewServer {
             name: Some(name.to_owned()),
             ..wanted.clone()
@@ -267,11 +261,8 @@ impl RegistryDraft {
             if let Some(entry) = known.entry() {
                 self.dates.keep_lock(operation, &entry);
             }
-            // A server of release 0.3 stays as it is, with its files of that time and with a new export.
-            if former.sharing_chosen.is_none() && operation.sharing == former.sharing {
-                operation.sharing_chosen = None;
-            } else if former.sharing_chosen.is_some() && wanted.sharing.is_none() {
-                operation.sharing_chosen = Some(false);
+            if wanted.sharing.is_none() {
+                operation.sharing_chosen = former.sharing_chosen.map(|_| false);
             }
             if let Some(current) = known.entry().map(|entry| entry.manifest)
                 && wanted.manifest.is_none()
@@ -284,7 +275,7 @@ impl RegistryDraft {
                     new.manifest.version = unused_version(known, &current.version);
                 }
             }
-            // Files of release 0.3 have no origin, and no file has the version before the last upgrade.
+            // A file may have no origin, and no file has the version before the last upgrade.
             if let Some(stored) = &former.origin
                 && stored.installed.version == new.manifest.version
                 && wanted.origin.as_ref().is_none_or(|origin| {
@@ -319,13 +310,11 @@ impl RegistryDraft {
         let mut change = self.state.replace(new, clock::now())?;
         let paths = DataPaths {
             node: self.node,
-            format: self.format,
             sealer: &*self.sealer,
             new_secrets: &[],
         };
         paths.record_in(&mut change, &self.state);
-        let undo_notes =
-            package_change::record_in(&mut change, &self.state, &self.storage.aside.store, self.format);
+        let undo_notes = package_change::record_in(&mut change, &self.state, &self.storage.aside.store);
         self.notes.extend(undo_notes.into_iter().map(|(_, note)| note));
         if let Some(record) = change
             .puts

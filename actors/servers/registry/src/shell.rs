@@ -25,7 +25,7 @@ use crate::draft::{self, DraftTransport, ServerDraft, seal};
 use crate::error::RegistryError;
 use crate::import::{self, ImportContext};
 use crate::messages::{
-    CurrentFormat, MAILBOX_MESSAGES_MAX, RegistryContext, RegistryEvent, RegistryHandle, RegistryMessage,
+    MAILBOX_MESSAGES_MAX, RegistryContext, RegistryEvent, RegistryHandle, RegistryMessage,
 };
 use crate::options;
 use crate::record::ServerRecord;
@@ -33,7 +33,7 @@ use crate::secrets::SecretSealer;
 use crate::state::{Registration, RegistryChange, RegistryState};
 use crate::storage::{ChangePart, RegistryStorage, StoredChanges};
 use crate::view::RegistryView;
-use crate::{Installation, install, package_change, package_locks, server_data};
+use crate::{Installation, install, migration, package_change, package_locks, server_data};
 
 /// The registry at `node/registry`: how to start it, and its handle.
 ///
@@ -44,17 +44,10 @@ pub fn child(
     store: &Store,
     sealer: Arc<dyn SecretSealer>,
     capacity: Capacity,
-    format: CurrentFormat,
     node: NodeId,
 ) -> Result<(ChildSpec, RegistryHandle), StoreError> {
     let mailbox = Mailbox::new(system, ActorPath::new("node/registry"), MAILBOX_MESSAGES_MAX);
-    let (handle, shared) = RegistryHandle::new(
-        mailbox.clone(),
-        store.clone(),
-        Arc::clone(&sealer),
-        Arc::clone(&format),
-        node,
-    );
+    let (handle, shared) = RegistryHandle::new(mailbox.clone(), store.clone(), Arc::clone(&sealer), node);
     // Actors start side by side. Those that clean up would take an empty view for the removal of all servers.
     let mut stored = RegistryStorage::new(store).read_servers()?;
     stored.capacity = capacity;
@@ -69,7 +62,6 @@ pub fn child(
         sealer: Arc::clone(&sealer),
         shared: Arc::clone(&shared),
         capacity,
-        format: Arc::clone(&format),
         node,
     });
     Ok((spec, handle))
@@ -83,7 +75,6 @@ pub struct RegistryActor {
     sealer: Arc<dyn SecretSealer>,
     shared: Arc<RegistryContext>,
     capacity: Capacity,
-    format: CurrentFormat,
     node: NodeId,
 }
 
@@ -110,6 +101,11 @@ impl Actor for RegistryActor {
             RegistryMessage::Install { installation, reply } => reply.send(self.install(&installation).await),
             RegistryMessage::Update { name, patch, reply } => reply.send(self.update(&name, *patch).await),
             RegistryMessage::Restart { name, reply } => reply.send(self.restart(&name).await),
+            RegistryMessage::Migrate {
+                name,
+                has_sessions_of_people,
+                reply,
+            } => reply.send(self.migrate(&name, has_sessions_of_people).await),
             RegistryMessage::Publish {
                 name,
                 manifest,
@@ -197,7 +193,6 @@ impl RegistryActor {
         let is_of_document = document.is_some();
         let sealer = Arc::clone(&self.sealer);
         let store = self.storage.aside.store.clone();
-        let format = (self.format)();
         let mut before = None;
         let changed = self
             .change(document.map(|text| (name.clone(), text)), |state| {
@@ -207,7 +202,7 @@ impl RegistryActor {
                 let (transport, secrets) = split(name, draft, Some(record.revision + 1))?;
                 seal::check_references(transport.as_ref(), &*sealer)?;
                 let mut change = state.update(name, &patch, transport, clock::now())?;
-                package_change::record_in(&mut change, state, &store, format);
+                package_change::record_in(&mut change, state, &store);
                 Ok(PlannedChange { change, secrets })
             })
             .await;
@@ -238,6 +233,20 @@ impl RegistryActor {
     async fn restart(&mut self, name: &ServerName) -> Result<Arc<ServerEntry>, RegistryError> {
         self.change(None, |state| {
             let change = state.restart(name, clock::now())?;
+            let secrets = Vec::new();
+            Ok(PlannedChange { change, secrets })
+        })
+        .await?;
+        self.entry(name)
+    }
+
+    async fn migrate(
+        &mut self,
+        name: &ServerName,
+        has_sessions_of_people: bool,
+    ) -> Result<Arc<ServerEntry>, RegistryError> {
+        self.change(None, |state| {
+            let change = migration::migrate(state.get(name)?, has_sessions_of_people, clock::now());
             let secrets = Vec::new();
             Ok(PlannedChange { change, secrets })
         })
@@ -335,9 +344,7 @@ impl RegistryActor {
             self.refresh().await?;
             let mut plan = import::plan(&self.state, read.clone(), owner, clock::now(), &*self.sealer);
             let store = &self.storage.aside.store;
-            for (name, note) in
-                package_change::record_in(&mut plan.change, &self.state, store, (self.format)())
-            {
+            for (name, note) in package_change::record_in(&mut plan.change, &self.state, store) {
                 plan.add_note(&name, note);
             }
             if is_dry_run {
@@ -374,7 +381,6 @@ impl RegistryActor {
     fn record_data_paths(&self, change: &mut RegistryChange, new_secrets: &[(SecretName, ClearText)]) {
         let paths = DataPaths {
             node: self.node,
-            format: (self.format)(),
             sealer: &*self.sealer,
             new_secrets,
         };

@@ -53,7 +53,7 @@ pub struct SoftDeleted {
     /// The server's folder, which stays on the nodes that have it.
     pub folder: Option<String>,
     pub registered_at: Option<Timestamp>,
-    /// That of the server, because no setup file states it.
+    /// That of the server, which gets its migration when it returns without it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_agent_defaults: bool,
     /// For each server, the origin for which the accounts were given.

@@ -495,7 +495,7 @@ fn patched_manifest(record: &ServerRecord, patch: &ServerPatch) -> Result<Option
         return Err(RegistryError::field(text_field, detail));
     }
     let mut manifest = (*latest.manifest).clone();
-    // Earlier releases took titles of several lines.
+    // A stored title may have several lines.
     manifest.title = manifest.title.map(|title| title.replace(breaks_line, " "));
     if let Some(title) = &patch.title {
         manifest.title = Some(title.clone()).filter(|title| !title.is_empty());

@@ -107,6 +107,12 @@ impl RegistryView {
         self.servers.get(name).map(|listed| &*listed.entry)
     }
 
+    /// The servers that still lack today's defaults.
+    pub fn awaiting_migration(&self) -> impl Iterator<Item = &ServerEntry> {
+        let entries = self.servers.values().map(|listed| &*listed.entry);
+        entries.filter(|entry| entry.operation.awaits_migration())
+    }
+
     /// All servers, by name.
     pub fn entries(&self) -> impl Iterator<Item = &Arc<ServerEntry>> {
         self.servers.values().map(|listed| &listed.entry)

@@ -73,10 +73,8 @@ pub(super) async fn build(
     let secret_sources = SecretSources::new(config.secret_sources()).map_err(ConfigError::Conflict)?;
     let vault = vault.with_sources(secret_sources.clone());
     let sealer = Arc::new(VaultSealer { vault: vault.clone() });
-    let members = cluster.clone();
-    let format = Arc::new(move || members.membership().format());
     let (registry_child, registry) =
-        troupe_registry::child(system, store, sealer.clone(), capacity, format, cluster.node_id())?;
+        troupe_registry::child(system, store, sealer.clone(), capacity, cluster.node_id())?;
     let (virtual_servers_child, virtual_servers) =
         virtual_servers::child(system, top.child("virtual_servers"), store);
     let (limits, limits_child) = troupe_limits::actor(system, top.child("limits"), store, cluster.clone())?;

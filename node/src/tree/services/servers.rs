@@ -169,7 +169,7 @@ fn upstreams(
     } = ground;
     let RecordHandles { vault, registry, .. } = records;
     let servers: Arc<dyn ServerSource> = Arc::new(RegisteredServers(registry.clone()));
-    let package_locks = PackageLocks::new(store, cluster.clone(), Arc::clone(&servers));
+    let package_locks = PackageLocks::new(store, Arc::clone(&servers));
     let sessions = StoredSessions::new(store, cluster.clone(), vault.clone(), Arc::clone(&servers));
     let lists = StoredLists::new(store, Arc::clone(&servers), vault.clone());
     let settings = settings::upstreams(

@@ -50,7 +50,7 @@ async fn assert_round_trip(from: &Node, to: &Node) -> String {
 
 #[tokio::test]
 async fn the_data_folders_of_earlier_releases_survive() {
-    for release in ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0"] {
+    for release in ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"] {
         let folder = tempfile::tempdir().unwrap();
         let archive = format!("{}/data_folders/{release}.tar.gz", env!("CARGO_MANIFEST_DIR"));
         let unpacked = std::process::Command::new("tar")
@@ -62,11 +62,40 @@ async fn the_data_folders_of_earlier_releases_survive() {
             .data(folder.path().join("data"))
             .start()
             .await;
-        assert_has(
-            &assert_round_trip(&node, &Node::start().await).await,
-            &["[servers."],
+        node.wait_migrated().await;
+        let new = Node::start().await;
+        assert_has(&assert_round_trip(&node, &new).await, &["[servers."]);
+        assert_eq!(
+            derived_settings(&node).await,
+            derived_settings(&new).await,
+            "{release}"
         );
     }
+}
+
+/// For each server, the settings that follow from its options, and that no export has.
+async fn derived_settings(node: &Node) -> Vec<Value> {
+    let servers = node.api.get("/api/v1/servers?limit=500").await.ok();
+    let mut settings = Vec::new();
+    for server in servers["items"].as_array().unwrap() {
+        let path = format!("/api/v1/servers/{}", server["name"].as_str().unwrap());
+        let operation = &node.api.get(&path).await.ok()["operation"];
+        let data_path = &operation["data_path"];
+        let marks = [
+            "has_agent_defaults",
+            "sharing_chosen",
+            "stays_with_files",
+            "generation",
+        ];
+        settings.push(json!({
+            "name": server["name"],
+            "marks": marks.map(|field| &operation[field]),
+            "names_path": data_path["named_by"].is_string(),
+            "has_node": data_path["node"].is_string(),
+            "binds_in_sandbox": data_path["binds_in_sandbox"],
+        }));
+    }
+    settings
 }
 
 fn generated_server(rng: &mut Rng, text: &dyn Fn(&mut Rng) -> Value, document: &Value) -> String {

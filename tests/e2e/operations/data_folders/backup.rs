@@ -8,7 +8,7 @@ use serde_json::Value;
 use troupe_tests::Node;
 
 use super::people::{check_call, text};
-use super::texts;
+use super::{servers, texts};
 
 /// Restores the backup of the unpacked archive into a new node, and makes the calls that it must answer.
 pub async fn restores(mut node: Node, folder: &Path, expected: &Value) {
@@ -26,6 +26,10 @@ pub async fn restores(mut node: Node, folder: &Path, expected: &Value) {
     ];
     node.cli(&restore).await.ok();
     node.use_key(text(expected, "admin_key"));
+    for (name, stored) in expected["servers"].as_object().expect("servers") {
+        let shown = node.api.get(&format!("/api/v1/servers/{name}")).await.ok();
+        servers::assert_migrated(name, &shown["operation"], &stored["operation"]);
+    }
     let calls = expected["calls"].as_array().expect("a list");
     for what in texts(&backup["holds"]) {
         let call = calls.iter().find(|call| call["what"] == what);

@@ -83,7 +83,7 @@ impl RequestExchanger {
         timeout: Option<Duration>,
         began: Instant,
     ) -> Result<(Era, RawReply), GatewayRefusal> {
-        let remedy = self.era_remedy(&upstream, &request, timeout, began);
+        let remedy = self.era_remedy(&upstream, &request);
         if request.method == method::TOOLS_CALL && self.owns_schemas(server) {
             boxed(|| self.read_texts(&upstream, &mut request.params)).await;
         }
@@ -179,7 +179,7 @@ impl RequestExchanger {
             reply = tracker.seen_task(&exchange, reply);
         }
         match remedy {
-            Some(remedy) => self.apply_remedy(remedy, reply).await,
+            Some(remedy) => Ok(self.apply_remedy(remedy, reply).await),
             None => Ok((info.era, reply)),
         }
     }

@@ -1,15 +1,10 @@
 //! Requests that a process for all clients cannot serve in the older era, which it uses to be able to ask its callers.
 //!
 //! A tool written for 2026-07-28 alone returns its questions as a result, and expects to be called again with the answers.
-//! SDKs refuse such a result in the older era. The error then names the option that chooses the era. A command of release 0.4
-//! or earlier restarts in the newer era instead and gets the request again, if that was its first call.
+//! SDKs refuse such a result in the older era. The error then names the option that chooses the era.
 //!
 //! The opposite case gets advice, too: a command that follows its client's era cannot ask a modern client during a call.
 
-use std::time::Duration;
-
-use futures::future::BoxFuture;
-use tokio::time::Instant;
 use troupe_connections::upstream::UpstreamHandle;
 use troupe_policy::guards::with_notice;
 use troupe_protocol::jsonrpc::edit::{self, json_string};
@@ -22,7 +17,6 @@ use super::RequestExchanger;
 use super::questions::may_want_input;
 use crate::gateway::ClientRequest;
 use crate::gateway::params::with_member;
-use crate::gateway::refusal::GatewayRefusal;
 
 /// The whole error of the official Python SDK for a result that its era lacks. Other SDKs name the revision.
 const INVALID_RESULT: &str = "Handler returned an invalid result";
@@ -33,58 +27,33 @@ const REFUSAL_BYTES_MAX: usize = 1_024;
 pub(super) enum EraRemedy {
     /// Name the option that chooses the older era for this server.
     AdviseOlder(ServerName),
-    /// Make the request again in the newer era.
-    RetryInNewer(Box<RepeatableRequest>),
-}
-
-pub(super) struct RepeatableRequest {
-    older: UpstreamHandle,
-    request: ClientRequest,
-    timeout: Option<Duration>,
-    began: Instant,
+    /// Name the option that chooses the newer era for this process.
+    AdviseNewer(UpstreamHandle),
 }
 
 impl RequestExchanger {
     /// The remedy that this request may need. It is prepared first, because sending consumes the request.
-    pub(super) fn era_remedy(
-        &self,
-        upstream: &UpstreamHandle,
-        request: &ClientRequest,
-        timeout: Option<Duration>,
-        began: Instant,
-    ) -> Option<EraRemedy> {
+    pub(super) fn era_remedy(&self, upstream: &UpstreamHandle, request: &ClientRequest) -> Option<EraRemedy> {
         if !may_want_input(&request.method) {
             return None;
         }
         if self.upstreams.is_shared_older_process(upstream) {
-            return Some(EraRemedy::RetryInNewer(Box::new(RepeatableRequest {
-                older: upstream.clone(),
-                request: request.clone(),
-                timeout,
-                began,
-            })));
+            return Some(EraRemedy::AdviseNewer(upstream.clone()));
         }
         let may_need_older =
             request.client.era == Era::Modern && self.upstreams.is_newer_by_default(upstream);
         may_need_older.then(|| EraRemedy::AdviseOlder(upstream.name().clone()))
     }
 
-    /// Applies the remedy if the reply calls for it. Also returns the era of the reply.
-    pub(super) fn apply_remedy(
-        &self,
-        remedy: EraRemedy,
-        reply: RawReply,
-    ) -> BoxFuture<'_, Result<(Era, RawReply), GatewayRefusal>> {
+    /// Adds the remedy if the reply calls for it. Also returns the era of the reply.
+    pub(super) async fn apply_remedy(&self, remedy: EraRemedy, reply: RawReply) -> (Era, RawReply) {
         match remedy {
-            EraRemedy::AdviseOlder(server) => {
-                let advised = self.with_advice(&server, reply);
-                Box::pin(std::future::ready(Ok((Era::Modern, advised))))
-            }
-            EraRemedy::RetryInNewer(repeatable) => boxed(|| self.retry_in_newer_era(*repeatable, reply)),
+            EraRemedy::AdviseOlder(server) => (Era::Modern, self.advise_older(&server, reply)),
+            EraRemedy::AdviseNewer(older) => (Era::Legacy, self.advise_newer(&older, reply).await),
         }
     }
 
-    fn with_advice(&self, server: &ServerName, reply: RawReply) -> RawReply {
+    fn advise_older(&self, server: &ServerName, reply: RawReply) -> RawReply {
         if !is_refusal_to_ask(&reply) || self.connector.has_url(server) {
             return reply;
         }
@@ -96,36 +65,20 @@ impl RequestExchanger {
         with_notice(reply, advice)
     }
 
-    /// Repeats a request that has failed for its era, or adds the remedy to the error. Any other reply stays as it is.
-    async fn retry_in_newer_era(
-        &self,
-        repeatable: RepeatableRequest,
-        reply: RawReply,
-    ) -> Result<(Era, RawReply), GatewayRefusal> {
-        let RepeatableRequest {
-            older,
-            request,
-            timeout,
-            began,
-        } = repeatable;
+    async fn advise_newer(&self, older: &UpstreamHandle, reply: RawReply) -> RawReply {
         let server = older.name();
-        let era = Era::Legacy;
         let RawReply::Error(error) = &reply else {
-            return Ok((era, reply));
+            return reply;
         };
         let Some(refusal) = ErrorObject::read(error).filter(is_about_era) else {
-            return Ok((era, reply));
+            return reply;
         };
-        let newer = self
-            .upstreams
-            .in_newer_era(&older, self.connector.deadline(server));
-        if let Some(newer) = newer.await {
-            return boxed(|| self.exchange(server, newer, request, timeout, began)).await;
-        }
+        let deadline = self.connector.deadline(server);
+        boxed(|| self.upstreams.report_newer_era_needed(older, deadline)).await;
         let remedy = format!("`troupe server set {server} --generation modern`");
         // The server may have passed on Troupe's own refusal of its question.
         if refusal.message.contains(&remedy) {
-            return Ok((era, reply));
+            return reply;
         }
         let message = format!(
             "{}. The shared process uses an earlier revision than {}. If the tool needs that revision, run {remedy}",
@@ -133,7 +86,7 @@ impl RequestExchanger {
             ProtocolVersion::LATEST_MODERN,
         );
         let explained = with_member(Some(error), "message", json_string(&message));
-        Ok((era, explained.map_or(reply, RawReply::Error)))
+        explained.map_or(reply, RawReply::Error)
     }
 }
 

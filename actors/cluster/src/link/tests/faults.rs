@@ -179,7 +179,7 @@ async fn nodes_with_different_lease_times_refuse_the_link_with_a_reason() {
 }
 
 #[tokio::test]
-async fn releases_before_0_5_are_refused_whichever_node_dials() {
+async fn releases_before_the_previous_one_are_refused_whichever_node_dials() {
     let bed = Bed::new();
     let unnamed = || LinkSettings {
         version: None,
@@ -201,7 +201,7 @@ async fn releases_before_0_5_are_refused_whichever_node_dials() {
     new.complains(4, "upgrade them together (T8012)").await;
     let reason = incompatible().await.unwrap();
     assert!(reason.contains("has release 0.4 or earlier"), "{reason}");
-    assert!(reason.contains("Upgrade all nodes to 0.5 first"), "{reason}");
+    assert!(reason.contains("Upgrade all nodes to 0.6 first"), "{reason}");
     assert!(!new.links.is_up(id(1)) && !new.links.is_up(id(4)));
 }
 

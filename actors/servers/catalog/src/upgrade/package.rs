@@ -1,6 +1,5 @@
 //! Plans the change to another version of the package that a sandboxed server's command names, or back to a former command.
 
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::catalog::{Difference, UpgradeReport};
 use troupe_protocol::server::{FormerCommand, Operation};
 use troupe_registry::install::Replacement;
@@ -20,11 +19,6 @@ impl Upgrader<'_> {
         package_of(server).map_err(|reason| self.invalid(&format!("cannot be upgraded: {reason}")))?;
         if !request.values.is_empty() {
             return Err(self.invalid("has no inputs, because it is from no catalogue; leave out --set"));
-        }
-        if self.catalogs.parts.cluster.membership().format() < ClusterFormat::V6 {
-            return Err(self.invalid(
-                "can be upgraded once all nodes run release 0.6, because earlier ones cannot undo that",
-            ));
         }
         let installed = self.version();
         let mut notes = Vec::new();

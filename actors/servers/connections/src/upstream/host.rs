@@ -259,7 +259,7 @@ async fn answer(
     let pooled_server = connection_pool.server_for(server, &key, deadline).await?;
     match question {
         UpstreamRequest::NewerEra => {
-            let info = newer_era::use_newer_era(&pooled_server, deadline).await?;
+            let info = newer_era::note_need(&pooled_server, deadline).await?;
             as_json(&*info, &context.parts).await
         }
         UpstreamRequest::Ready | UpstreamRequest::ReadyFor { .. } => {

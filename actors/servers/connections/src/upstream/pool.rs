@@ -51,7 +51,7 @@ use sessions::OpenSessions;
 use token_exchange::TokenExchanges;
 use troupe_logins::{BearerTokens, Logins};
 use troupe_outbound::sources::{SecretSource, ServerSource};
-use troupe_protocol::mcp::{Era, Profile};
+use troupe_protocol::mcp::Era;
 
 /// Dedicated connections by server and key.
 pub(in crate::upstream) type ConnectionsByKey = HashMap<(ServerName, ConnectionKey), Arc<PooledServer>>;
@@ -244,11 +244,7 @@ impl UpstreamConnectionPool {
     pub fn is_surplus(&self, name: &ServerName, connection_key: &ConnectionKey) -> bool {
         connection_key.is_legacy
             && self.servers.has_one_process(name)
-            && match self.servers.era_policy(name) {
-                EraPolicy::OfClient => false,
-                EraPolicy::LegacyUnlessTasks => connection_key.profile != Profile::all_shared(),
-                EraPolicy::OfAnsweringClient | EraPolicy::LegacyFirst | EraPolicy::Chosen(_) => true,
-            }
+            && self.servers.era_policy(name) != EraPolicy::OfClient
     }
 
     /// Returns the connection with this key, unless its server is moving to another node. Creates it if necessary.

@@ -144,17 +144,12 @@ impl RemoteServer {
         Ok(info)
     }
 
-    /// Tells the owner that a call of the shared process needs the newer era; returns the server's information afterwards.
-    pub(super) async fn use_newer_era(
-        &self,
-        deadline: Deadline,
-    ) -> Result<Arc<UpstreamInfo>, RemoteCallError> {
+    /// Tells the owner that a call of the shared process needs the newer era.
+    pub(super) async fn report_newer_era_needed(&self, deadline: Deadline) -> Result<(), RemoteCallError> {
         let address = self.address(&ConnectionKey::SHARED);
-        let text = self
-            .text(&address, method::DISCOVER, UpstreamRequest::NewerEra, deadline)
+        self.text(&address, method::DISCOVER, UpstreamRequest::NewerEra, deadline)
             .await?;
-        let info = serde_json::from_str(&text).map_err(|error| self.garbled(&error))?;
-        Ok(Arc::new(info))
+        Ok(())
     }
 
     /// The server has restarted or ended: its information may have changed.

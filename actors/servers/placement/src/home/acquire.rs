@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use troupe_connections::upstream::HomeManager;
 use troupe_protocol::api::Severity;
-use troupe_protocol::cluster::{ClusterFormat, Placement};
+use troupe_protocol::cluster::Placement;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::ServerName;
@@ -18,8 +18,8 @@ use troupe_store::BlobId;
 use troupe_store::replicated::WRITE_TIMEOUT;
 
 use super::set_aside::REQUESTED_ENDING;
-use super::snapshot;
 use super::transfer::open_archive;
+use super::{gather, snapshot};
 use crate::context::PlacementContext;
 use crate::copies::archive;
 use crate::error::PlacementError;
@@ -79,10 +79,6 @@ impl FilesAcquirer<'_> {
         let patience = Deadline::within(PATIENCE);
         loop {
             let membership = self.context.cluster.membership();
-            // The planner places nothing yet, so there is nothing to wait for.
-            if membership.format() < ClusterFormat::V4 {
-                return Ok(());
-            }
             let Some(needs) = self.context.needs(name) else {
                 return Ok(());
             };
@@ -98,8 +94,6 @@ impl FilesAcquirer<'_> {
                         acquired => return acquired,
                     }
                 }
-            } else if needs.follows_hash() && needs.files.is_none() && needs.former_names.is_empty() {
-                return Ok(());
             } else if let Some(on) = &needs.on
                 && !membership
                     .members
@@ -232,6 +226,7 @@ impl FilesAcquirer<'_> {
     ) -> Result<(), PlacementError> {
         let name = &needs.name;
         let folders = self.context.folders(&needs.name)?;
+        gather::gather_homes(self.context, needs, placement).await?;
         let before = self.context.files.get(&needs.key())?;
         let source = match before.as_ref().filter(|before| before.has_home()) {
             Some(before) => self.source(needs, placement, before).await?,
@@ -290,7 +285,7 @@ impl FilesAcquirer<'_> {
         placement: &Placement,
     ) -> Result<Option<HomeSource>, PlacementError> {
         let name = &needs.name;
-        // It may have run there a moment ago: as a stateless server, or with release 0.3.
+        // It may have run there a moment ago: as a stateless server, or in a cluster of format 3.
         if let Some(moving) = placement
             .moving
             .as_ref()
@@ -408,7 +403,12 @@ impl FilesAcquirer<'_> {
     }
 
     /// Returns the ID of the copy's archive.
-    async fn unpack(self, name: &ServerName, copy: &HomeCopy, to: &Path) -> Result<BlobId, PlacementError> {
+    pub(super) async fn unpack(
+        self,
+        name: &ServerName,
+        copy: &HomeCopy,
+        to: &Path,
+    ) -> Result<BlobId, PlacementError> {
         self.context.blobs.reserve().check_space(copy.bytes)?;
         let folders = self.context.folders(name)?;
         let blobs = self.context.blobs.clone();
@@ -434,7 +434,7 @@ impl FilesAcquirer<'_> {
         Ok(())
     }
 
-    fn files_away(self, name: &ServerName, node: NodeId) -> PlacementError {
+    pub(super) fn files_away(self, name: &ServerName, node: NodeId) -> PlacementError {
         PlacementError::FilesAway {
             server: name.clone(),
             node: self.context.cluster.name_of(node),

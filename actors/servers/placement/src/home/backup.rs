@@ -80,6 +80,7 @@ impl HomeBackups<'_> {
             let Some(mut files) = self.context.files.get(&needs.key())? else {
                 continue;
             };
+            let is_scattered = !std::mem::take(&mut files.scattered_on).is_empty();
             let mut is_incomplete = false;
             files.revertible = None;
             if needs.is_carried() && files.has_home() {
@@ -92,7 +93,7 @@ impl HomeBackups<'_> {
                 server: needs.name,
                 registered_at: needs.registered_at,
                 files,
-                is_incomplete,
+                is_incomplete: is_incomplete || is_scattered,
             });
         }
         Ok(SavedHomes { homes, folder })

@@ -207,7 +207,9 @@ impl HomeHandover<'_> {
 
     /// For a server that runs elsewhere: its next node may be reading the last copy.
     fn is_handing_over(self, files: &FilesRecord) -> bool {
-        files.holder == self.context.own || files.is_restored
+        files.holder == self.context.own
+            || files.is_restored
+            || files.scattered_on.contains(&self.context.own)
     }
 
     /// Removes what this node no longer needs of a server: outdated copies, and homes that another node has taken over.

@@ -11,6 +11,7 @@
 //! - `transfer`: a copy between nodes; `whole_archives`: the same for copies from before format 5
 //! - `acquire`: how a node becomes the holder; `revert`: back to the copy between calls; `snapshot`: back to before an upgrade
 //! - `backup`: homes in backups; `expiry`: the end of what removals have set aside; `erase`: the homes of an erased user
+//! - `gather`: the homes of a server of format 3, which were on several nodes
 //! - `set_aside`: the warning about homes that nothing went on from
 
 pub(crate) mod acquire;
@@ -20,6 +21,7 @@ pub(crate) mod copy;
 pub(crate) mod erase;
 pub(crate) mod expiry;
 mod folders;
+mod gather;
 pub(crate) mod handover;
 pub(crate) mod revert;
 pub(crate) mod set_aside;

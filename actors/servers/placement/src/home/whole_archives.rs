@@ -1,6 +1,6 @@
 //! Copies from before format 5: one archive of all homes, which travels in pieces over the link.
 //!
-//! Data folders of release 0.4 hold them, and a node of 0.5 makes them while its membership names format 4.
+//! Data folders of format 4 hold them.
 
 use std::fs::File;
 use std::io::SeekFrom;

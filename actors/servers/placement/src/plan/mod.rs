@@ -155,9 +155,9 @@ impl PlanInput<'_> {
         let members: Vec<NodeId> = membership.members.keys().copied().collect();
         let hashed = Address::new(EntityKind::Upstream, needs.folder.as_str()).owner_among(&members)?;
         let report = self.reports.get(&hashed);
-        // A new server may have run while the cluster still had format 3.
+        // In a cluster of format 3, each server ran there.
         if needs.follows_hash() || report.is_some_and(|report| report.is_started || report.has_home_folder) {
-            return Some((hashed, "it ran there before the upgrade to release 0.4"));
+            return Some((hashed, "it has run there before"));
         }
         if let Some(node) = self.best(&[], |_| true) {
             return Some((node, "that node had the fewest servers of those that can run it"));

@@ -33,6 +33,7 @@ impl World {
             is_sandboxed: false,
             has_write_path: false,
             is_shared: true,
+            awaits_migration: false,
             stays_with_files: true,
             files: None,
             written_on: None,
@@ -153,7 +154,7 @@ fn a_server_without_files_fails_over_and_returns_home_when_it_is_idle() {
 }
 
 #[test]
-fn written_files_bind_only_new_servers_that_are_not_stateless() {
+fn written_files_bind_only_migrated_servers_that_are_not_stateless() {
     for (stays_with_files, is_stateless, node) in [(true, false, 1), (false, false, 2), (true, true, 2)] {
         for state in [MemberState::Draining, MemberState::Down] {
             let mut world = World::new(2);

@@ -20,7 +20,7 @@ const SLOW_CALL_FROM: Duration = Duration::from_secs(5);
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct LocalFacts {
-    /// Also for a server whose record has no data path, because an earlier release stored it.
+    /// As this node's disk shows it now.
     pub path_named_by: Option<String>,
     pub is_in_container: bool,
     pub has_uncounted_writes: bool,

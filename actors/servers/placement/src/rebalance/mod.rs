@@ -15,9 +15,7 @@ use std::time::Duration;
 use futures::future::try_join_all;
 use tokio::time::Instant;
 use troupe_protocol::api::{Remedy, Severity, Warning, WarningCode, WarningScope};
-use troupe_protocol::cluster::{
-    ClusterFormat, MemberState, Membership, NodeServerCount, Placement, StayingServer,
-};
+use troupe_protocol::cluster::{MemberState, Membership, NodeServerCount, Placement, StayingServer};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::text::counted;
@@ -52,8 +50,6 @@ pub(crate) async fn plan(
     includes_used: bool,
     failed: &[ServerName],
 ) -> Result<RebalancePlan, PlacementError> {
-    let format = context.cluster.membership().format();
-    format.require(ClusterFormat::V6, "a rebalance")?;
     let patience = Deadline::within(context.cluster.with_stall(REPORTS_TIMEOUT));
     context.registry.linearized_view(patience).await?;
     let mut balance = loop {
@@ -227,7 +223,7 @@ pub(crate) async fn note(context: &PlacementContext) -> Option<Warning> {
         .members
         .values()
         .all(|member| member.state == MemberState::Up);
-    if !are_all_up || membership.format() < ClusterFormat::V6 || !context.cluster.holds_lease() {
+    if !are_all_up || !context.cluster.holds_lease() {
         return None;
     }
     if let Some(known) = &*context.balance_note.lock()

@@ -13,7 +13,6 @@ use std::sync::Arc;
 
 use secrecy::ExposeSecret;
 use troupe_protocol::access::{SecretName, SecretTemplate, TemplatePart};
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::{ClearText, DataPath, Operation, Transport};
 
@@ -37,7 +36,6 @@ pub struct CommandFiles {
 /// What the node that takes a change knows.
 pub(crate) struct DataPaths<'a> {
     pub node: NodeId,
-    pub format: ClusterFormat,
     pub sealer: &'a dyn SecretSealer,
     /// The secrets that are sealed together with the change.
     pub new_secrets: &'a [(SecretName, ClearText)],
@@ -55,7 +53,7 @@ impl DataPaths<'_> {
         }
     }
 
-    /// As the command is now, whatever release has stored it. Looks at this node's disk.
+    /// As the command is now. Looks at this node's disk.
     pub fn files_of(&self, operation: &Operation) -> CommandFiles {
         let Some(line) = self.command_line(operation) else {
             return CommandFiles::default();
@@ -73,9 +71,13 @@ impl DataPaths<'_> {
 
     fn after(&self, operation: &Operation, stored: Option<&Operation>) -> Option<DataPath> {
         let known = stored.and_then(|stored| stored.data_path.clone());
+        if stored.is_some_and(Operation::awaits_migration) && !operation.awaits_migration() {
+            // Without a sandbox, a known path has always bound its server.
+            let binding = known.filter(|known| operation.sandbox.is_none() || known.binds_in_sandbox);
+            return binding.or_else(|| self.after(operation, None));
+        }
         let is_same_command = stored.is_some_and(|stored| {
-            let has_same_permissions =
-                stored.sandbox == operation.sandbox || !self.binds_in_sandbox(operation);
+            let has_same_permissions = stored.sandbox == operation.sandbox || operation.awaits_migration();
             stored.transport == operation.transport && has_same_permissions
         });
         let waits_for_secret = known.as_ref().is_some_and(|known| known.named_by.is_none());
@@ -91,11 +93,6 @@ impl DataPaths<'_> {
             data_path.node = None;
         }
         Some(data_path)
-    }
-
-    /// A node of release 0.5 would place such a server elsewhere, and one that it has stored keeps failing over.
-    fn binds_in_sandbox(&self, operation: &Operation) -> bool {
-        self.format >= ClusterFormat::V6 && operation.has_agent_defaults
     }
 
     fn of_changed_command(
@@ -133,7 +130,7 @@ impl DataPaths<'_> {
         if former_paths.is_empty() {
             return Some(data_path);
         }
-        // Release 0.4 stored the server. It keeps failing over until its paths change, and then stays where it has its files.
+        // The server has run with its former paths, on a node that need not be this one. It stays where it is.
         data_path.node = None;
         (paths != former_paths).then_some(data_path)
     }
@@ -145,7 +142,7 @@ impl DataPaths<'_> {
 
     fn paths_outside_sandbox(&self, operation: &Operation) -> Vec<NamedPath> {
         match self.command_line(operation).zip(operation.sandbox.as_ref()) {
-            Some((line, sandbox)) if self.binds_in_sandbox(operation) => line.paths_outside(sandbox),
+            Some((line, sandbox)) if !operation.awaits_migration() => line.paths_outside(sandbox),
             _ => Vec::new(),
         }
     }

@@ -135,7 +135,6 @@ impl SecretSealer for EmptyVault {
 fn at_node(number: u128, new_secrets: &[(SecretName, ClearText)]) -> DataPaths<'_> {
     DataPaths {
         node: NodeId::from_ulid(number.into()),
-        format: ClusterFormat::V6,
         sealer: &EmptyVault,
         new_secrets,
     }
@@ -153,7 +152,7 @@ fn a_change_at_another_node_does_not_take_a_server_from_its_files() {
     assert_eq!(
         at_node(2, &[]).after(&changed, Some(&stored)),
         None,
-        "of release 0.4"
+        "before its migration"
     );
     let other_file = command(&["/tmp/b.db"], json!({}));
     assert_eq!(

@@ -63,24 +63,6 @@ pub fn keeps_data_over_upgrade(manifest: &ServerJson, operation: &Operation) -> 
     !recipe.keeps_files || (!inputs.is_empty() && inputs.iter().all(|input| is_set(operation, &input.name)))
 }
 
-/// Whether the recipe has inputs for the place of the data, and this server has none of them.
-pub fn lacks_data_place(manifest: &ServerJson, operation: &Operation) -> bool {
-    let inputs = RecipeDetails::of(manifest).data_inputs;
-    let mut names = inputs
-        .iter()
-        .flat_map(|input| input.unless.iter().chain([&input.name]));
-    !inputs.is_empty() && !names.any(|name| is_set(operation, name))
-}
-
-/// Whether the server has an argument that only Troupe's sandbox makes safe.
-pub fn has_unsafe_argument(manifest: &ServerJson, operation: &Operation) -> bool {
-    let Some(Transport::Stdio { args, .. }) = &operation.transport else {
-        return false;
-    };
-    let mut arguments = RecipeDetails::of(manifest).sandbox_arguments.into_iter();
-    arguments.any(|argument| argument.is_unsafe_outside && has_option(args, &argument.name))
-}
-
 fn is_set(operation: &Operation, input: &str) -> bool {
     let mut origin = operation.origin.iter();
     let mut variables = operation.transport.iter().flat_map(Transport::templates);

@@ -12,12 +12,10 @@ use std::path::Path;
 use serde::Deserialize;
 use troupe_protocol::server::ServerJson;
 
-pub use installed::{
-    complete_request, has_unsafe_argument, keeps_data_over_upgrade, lacks_data_place, without_sandbox,
-};
+pub use installed::{complete_request, keeps_data_over_upgrade, without_sandbox};
 pub(crate) use pasted::{PackageUse, RecipeNeeds};
 
-/// Not a part of the recipe itself, because release 0.5 refuses unknown fields there.
+/// Not a part of the recipe itself, because stored manifests have it here.
 const META_DETAILS: &str = "troupe.registry/recipe-details";
 
 #[derive(Default, Deserialize)]

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use troupe_protocol::access::{SecretName, SecretTemplate, User};
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::{Operation, ServerName};
 use troupe_runtime::clock;
 use troupe_secrets::vault::ACCOUNTS;
@@ -33,7 +32,7 @@ impl RegistryDraft {
     /// When there is no such server, the new name is taken, or the server's files cannot follow.
     pub fn rename(&mut self, old: &ServerName, new: &ServerName) -> Result<(), RegistryError> {
         let mut record = ServerRecord::clone(self.state.get(old)?);
-        self.check_rename(&record)?;
+        Self::check_rename(&record)?;
         let description = self.description(old);
         let former_manifest = record.manifest_name().to_owned();
         let mut removal = self.state.remove(old, clock::now())?;
@@ -104,15 +103,13 @@ impl RegistryDraft {
         Ok(())
     }
 
-    fn check_rename(&self, record: &ServerRecord) -> Result<(), RegistryError> {
-        // Nothing is placed before format 4, so a new name would move a process away from its files.
-        self.format.require(ClusterFormat::V4, "renaming a server")?;
+    fn check_rename(record: &ServerRecord) -> Result<(), RegistryError> {
         let operation = &record.operation;
         let is_shared = operation.sharing.is_shared() && operation.accounts.are_shared();
         let follows_name = !operation.stays_with_files && !operation.stateless && operation.on.is_none();
         if operation.is_process() && follows_name && !is_shared {
-            let detail = "cannot be changed, because it decides on which node each user's process has its files; \
-                          first choose the server's node with `on`";
+            let detail = "cannot be changed until all nodes are upgraded, because it decides on which node each user's \
+                          process has its files";
             return Err(RegistryError::field("name", detail));
         }
         Ok(())

@@ -6,7 +6,6 @@ use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use secrecy::ExposeSecret;
 use troupe_protocol::access::Principal;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::server::{Audience, ImportFormat, OfficialQuery, ServerQuery};
 use troupe_runtime::testkit::{self, Crash};
@@ -95,7 +94,6 @@ impl Bed {
             &store,
             Arc::clone(&sealer) as _,
             Capacity::DEFAULT,
-            Arc::new(|| ClusterFormat::CURRENT),
             troupe_protocol::id::NodeId::from_ulid(1_u128.into()),
         )
         .unwrap();
@@ -417,7 +415,6 @@ impl TwoNodes {
                 store,
                 Arc::clone(&sealer) as _,
                 Capacity::DEFAULT,
-                Arc::new(|| ClusterFormat::CURRENT),
                 troupe_protocol::id::NodeId::from_ulid(1_u128.into()),
             )
             .unwrap();
@@ -596,7 +593,6 @@ async fn the_view_has_the_stored_servers_before_the_actor_starts() {
         &bed.store,
         Arc::clone(&bed.sealer) as _,
         Capacity::DEFAULT,
-        Arc::new(|| ClusterFormat::CURRENT),
         bed.registry.node(),
     )
     .unwrap();

@@ -24,12 +24,6 @@ const ONE_PROCESS: SharingNote = SharingNote {
     advice: "to give each window of `troupe connect` and each MCP session its own process, set --sharing per_session \
              (a client with neither shares its user's)",
 };
-const TWO_PROCESSES: SharingNote = SharingNote {
-    effect: "all users share the process, and what it keeps open. It has tasks of MCP 2026-07-28, so older clients that \
-             answer questions share a second process",
-    advice: "for one process, set --sharing shared; to give each window of `troupe connect` and each MCP session its \
-             own, --sharing per_session (a client with neither shares its user's)",
-};
 const NEEDS_MODERN: SharingNote = SharingNote {
     effect: "a call has failed because the shared process uses the legacy generation of MCP",
     advice: "if its tools return `input_required`, set --generation modern; to keep it as it is, --generation legacy",
@@ -44,14 +38,6 @@ const NO_ROOTS: SharingNote = SharingNote {
              session its own process with its roots, set --sharing per_session (a client with neither shares its user's, \
              without roots); to keep one process, --sharing shared",
 };
-const ONE_SESSION: SharingNote = SharingNote {
-    effect: "all users share one session, and what the server keeps in it",
-    advice: "for a session per user, set --sharing per_principal; to keep one session, --sharing shared",
-};
-const OWN_SESSIONS: SharingNote = SharingNote {
-    effect: "each user gets a separate session",
-    advice: "to share one session, set --sharing shared",
-};
 const WINDOW_SESSIONS: SharingNote = SharingNote {
     effect: "each user gets a separate session, and so does each window of `troupe connect`",
     advice: "for one session per user, set --sharing per_principal; to share one session, --sharing shared",
@@ -59,44 +45,36 @@ const WINDOW_SESSIONS: SharingNote = SharingNote {
 
 pub(crate) fn note(state: &ApiState, name: &ServerName, operation: &Operation) -> Option<SharingNote> {
     if operation.sharing_chosen == Some(true)
+        || operation.awaits_migration()
         || !operation.sharing.is_shared()
         || !operation.accounts.are_shared()
     {
         return None;
     }
-    let is_new = operation.sharing_chosen.is_some();
     if !operation.is_process() {
-        let note = if operation.has_session_per_window() {
-            WINDOW_SESSIONS
-        } else if is_new {
-            OWN_SESSIONS
-        } else {
-            ONE_SESSION
-        };
-        return state.upstreams.issues_session_ids(name).then_some(note);
+        return state
+            .upstreams
+            .issues_session_ids(name)
+            .then_some(WINDOW_SESSIONS);
     }
     let info = state.upstreams.info(name);
-    let has_tasks_in = |era| {
-        info.as_ref()
-            .is_some_and(|info| info.era == era && info.has_task_extension())
-    };
+    let lacks_tasks = info
+        .as_ref()
+        .is_some_and(|info| info.era == Era::Legacy && info.has_task_extension());
     Some(match EraPolicy::of(operation) {
         _ if info.as_ref().is_some_and(|info| info.process.asks_for_roots) => NO_ROOTS,
-        EraPolicy::LegacyUnlessTasks if is_new && has_tasks_in(Era::Modern) => TWO_PROCESSES,
-        EraPolicy::LegacyFirst if has_tasks_in(Era::Legacy) => HAS_TASKS,
+        EraPolicy::LegacyFirst if lacks_tasks => HAS_TASKS,
         _ => ONE_PROCESS,
     })
 }
 
 /// Whether a call has failed in a generation that nobody has chosen.
 fn needs_modern(state: &ApiState, name: &ServerName, operation: &Operation) -> bool {
-    matches!(
-        EraPolicy::of(operation),
-        EraPolicy::LegacyFirst | EraPolicy::LegacyUnlessTasks
-    ) && state
-        .upstreams
-        .info(name)
-        .is_some_and(|info| info.process.needs_modern_era)
+    EraPolicy::of(operation) == EraPolicy::LegacyFirst
+        && state
+            .upstreams
+            .info(name)
+            .is_some_and(|info| info.process.needs_modern_era)
 }
 
 /// The generation that someone has chosen, if the server is connected in the other one.
@@ -122,7 +100,7 @@ pub(crate) fn advice(state: &ApiState) -> Vec<Warning> {
                 .with_subject(name)
                 .with_remedy(Remedy::new(RemedyAction::EditServer, "Edit server", advice))
         };
-        if let Some(note @ (NO_ROOTS | ONE_SESSION)) = note(state, &entry.name, &entry.operation) {
+        if let Some(note @ NO_ROOTS) = note(state, &entry.name, &entry.operation) {
             advice.push(warning(WarningCode::SharingNotChosen, note.effect, note.advice));
         }
         if needs_modern(state, &entry.name, &entry.operation) {

@@ -31,7 +31,7 @@ impl UpstreamsHandle {
         self.resolve_timeout(server, method, params, None)
     }
 
-    /// The timeouts of this request of an MCP client, whose tool calls can have a longer default.
+    /// The timeouts of this request of an MCP client, whose calls of registered servers' tools have a longer default.
     pub fn mcp_client_timeout(
         &self,
         server: &ServerName,
@@ -39,7 +39,7 @@ impl UpstreamsHandle {
         params: Option<&RawValue>,
     ) -> CallTimeout {
         let pool = &self.connection_pool;
-        let is_longer = method == method::TOOLS_CALL && pool.servers.has_agent_defaults(server);
+        let is_longer = method == method::TOOLS_CALL && !server.is_builtin();
         let default = is_longer.then(|| agent_timeout(&pool.settings));
         self.resolve_timeout(server, method, params, default)
     }

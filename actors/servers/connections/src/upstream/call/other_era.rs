@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use troupe_outbound::{EraPolicy, UpstreamError};
-use troupe_protocol::mcp::{Era, Profile};
+use troupe_protocol::mcp::Era;
 use troupe_runtime::{Deadline, boxed};
 
 use super::handle::{CallTarget, UpstreamHandle, UpstreamsHandle};
@@ -56,15 +56,9 @@ impl UpstreamsHandle {
         {
             return Ok(None);
         }
-        let mut key = self.key_for(upstream, on_behalf_of, Era::Legacy);
+        let key = self.key_for(upstream, on_behalf_of, Era::Legacy);
         if policy != EraPolicy::OfClient && !key.profile.can_be_asked() {
             return Ok(None);
-        }
-        if policy == EraPolicy::LegacyUnlessTasks {
-            if !pool.servers.has_default_sharing(name) || !upstream.info().has_task_extension() {
-                return Ok(None);
-            }
-            key.profile = Profile::all_shared();
         }
         let target = match &upstream.target {
             CallTarget::Placed(_) => {
@@ -116,32 +110,16 @@ impl UpstreamsHandle {
             && self.connection_pool.servers.era_policy(upstream.name()) == EraPolicy::OfClient
     }
 
-    /// Reports that a call of the shared older process needs the newer era. Returns the process after a restart in that era; `None`
-    /// if a restart could lose state, or the server lacks that era.
-    pub async fn in_newer_era(
-        &self,
-        upstream: &UpstreamHandle,
-        deadline: Deadline,
-    ) -> Option<UpstreamHandle> {
-        let pool = &self.connection_pool;
+    /// Reports that a call of the shared older process needs the newer era, so that the status can advise it.
+    pub async fn report_newer_era_needed(&self, upstream: &UpstreamHandle, deadline: Deadline) {
+        let servers = &self.connection_pool.servers;
         let name = upstream.name();
-        let CallTarget::Placed(placed) = &upstream.target else {
-            return None;
-        };
-        let is_open = matches!(
-            pool.servers.era_policy(name),
-            EraPolicy::LegacyFirst | EraPolicy::LegacyUnlessTasks
-        );
-        // Nodes know one era for all processes of a server.
-        let has_replicas = pool
-            .cluster
-            .placement_of(name.as_str())
-            .is_some_and(|placement| placement.nodes.len() > 1);
-        if !is_open || has_replicas || !pool.servers.sharing(name).is_shared() {
-            return None;
+        if let CallTarget::Placed(placed) = &upstream.target
+            && servers.era_policy(name) == EraPolicy::LegacyFirst
+            && servers.sharing(name).is_shared()
+        {
+            placed.report_newer_era_needed(deadline).await;
         }
-        let target = CallTarget::Placed(placed.in_newer_era(deadline).await?);
-        Some(UpstreamHandle { target })
     }
 
     /// Whether the handle is that of a further process of a server with one process for all clients.

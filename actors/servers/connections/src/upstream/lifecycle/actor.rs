@@ -11,7 +11,7 @@ use tokio::task::AbortHandle;
 use tokio::time::Instant;
 use troupe_outbound::UpstreamError;
 use troupe_protocol::error::Code;
-use troupe_protocol::mcp::{Era, ListKind};
+use troupe_protocol::mcp::ListKind;
 use troupe_protocol::observe::ExitReason;
 use troupe_runtime::{Actor, ActorError, Context, Deadline, clock};
 
@@ -124,14 +124,14 @@ impl UpstreamActor {
 
     /// Replaces the connection or process. Calls in flight end over the old one; without any, the old process ends
     /// before the new one starts.
-    fn reconnect(&mut self, hint: Option<Era>, ctx: &Context<Self>) {
+    fn reconnect(&mut self, ctx: &Context<Self>) {
         if let Some(outdated) = self.attempt.take() {
             outdated.abort();
         }
         self.pooled_server.circuit.reset();
         self.crashes = CrashCounter::default();
         self.pooled_server.handshake.forget_roots_request();
-        *self.pooled_server.handshake.era.lock() = hint;
+        *self.pooled_server.handshake.era.lock() = None;
         self.pooled_server.handshake.set_rejects_clients(false);
         let old = self.pooled_server.state();
         self.lifecycle.set_polls(!self.pooled_server.config.is_process());
@@ -485,17 +485,10 @@ impl Actor for UpstreamActor {
             UpstreamMessage::Turned(turn) => self.circuit_changed(turn),
             UpstreamMessage::Reconfigured(transport) => {
                 *self.pooled_server.config.transport.lock() = transport;
-                self.reconnect(None, ctx);
+                self.reconnect(ctx);
             }
-            UpstreamMessage::NewerEraNeeded { restarts, reply } => {
-                if restarts {
-                    self.pooled_server
-                        .log
-                        .note("restarting: the first call needs protocol version 2026-07-28");
-                    self.reconnect(Some(Era::Modern), ctx);
-                } else {
-                    self.pooled_server.note_newer_era_needed();
-                }
+            UpstreamMessage::NewerEraNeeded(reply) => {
+                self.pooled_server.note_newer_era_needed();
                 reply.send(());
             }
             UpstreamMessage::SecretsChanged => {
@@ -509,7 +502,7 @@ impl Actor for UpstreamActor {
                 if fingerprint.is_some() && fingerprint != in_use {
                     *self.pooled_server.config.secrets_in_use.lock() = fingerprint;
                     self.pooled_server.log.note("reconnecting: a secret has changed");
-                    self.reconnect(None, ctx);
+                    self.reconnect(ctx);
                 }
             }
         }

@@ -6,7 +6,7 @@ use secrecy::ExposeSecret;
 use troupe_adapters::grpc::{self, GrpcServer};
 use troupe_adapters::openapi::{Document, OpenApiAccess, OpenApiServer};
 use troupe_outbound::UpstreamError;
-use troupe_outbound::{BuiltinServer, EraPolicy, caller_name, http_client};
+use troupe_outbound::{BuiltinServer, caller_name, http_client};
 use troupe_protocol::mcp::{Era, method};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::upstream::UpstreamInfo;
@@ -215,19 +215,9 @@ async fn connect_in_either_era(
         return attempt.map_err(|attempt| attempt.failure);
     }
     // A process keeps the era of its first request, and only in the legacy era can it send requests to its callers.
-    let policy = dependencies.options.era_policy;
-    let prefers_legacy = hint.is_none() && policy.prefers_legacy();
+    let prefers_legacy = hint.is_none() && dependencies.options.era_policy.prefers_legacy();
     let first = if prefers_legacy { Some(Era::Legacy) } else { hint };
     match connect_in(first).await {
-        // The legacy era would lose these tasks.
-        Ok(connection)
-            if prefers_legacy
-                && policy == EraPolicy::LegacyUnlessTasks
-                && connection.info.has_task_extension() =>
-        {
-            connection.close().await;
-            connect_in(None).await.map_err(|attempt| attempt.failure)
-        }
         // The server may use another protocol generation since its last start, or end on an unknown request.
         Err(ConnectAttempt {
             era: Some(tried),

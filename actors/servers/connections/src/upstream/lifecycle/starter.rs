@@ -492,10 +492,6 @@ impl Actor for ConnectionStarter {
             async move { placed::share_logs(&connection_pool).await },
         );
         let connection_pool = self.connection_pool.clone();
-        ctx.spawn_untraced("keep processes", async move {
-            placed::keep_processes(&connection_pool).await
-        });
-        let connection_pool = self.connection_pool.clone();
         ctx.spawn("keep subscriptions", watch::keep_watches(connection_pool));
         let connection_pool = self.connection_pool.clone();
         ctx.spawn_untraced("store lists", keep_lists(connection_pool));

@@ -11,7 +11,6 @@
 //!
 //! # Layout
 //! - `server`: [`PlacedServer`], a server on any node: finds its owner, and follows it when it moves
-//! - `pinning`: a process stays on this node when its former node returns
 //! - `attempts`: how often a request is repeated while the owner changes, and after its loss
 //! - `leaving`: running calls finish before the node gives its servers away
 //! - `news`: the logs that this node publishes, and the news of other nodes
@@ -24,9 +23,7 @@
 mod attempts;
 pub(super) mod leaving;
 pub(super) mod news;
-mod pinning;
 mod server;
 
 pub(super) use news::{read_others, share_logs};
-pub(super) use pinning::keep_processes;
 pub(super) use server::{PlacedServer, run_at_owner, runs_here, watch_remotely};

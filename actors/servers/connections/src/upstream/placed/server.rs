@@ -11,7 +11,7 @@ use troupe_policy::{CALLS, CallGate};
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::jsonrpc::RawReply;
-use troupe_protocol::mcp::{Descriptor, Era, ListKind};
+use troupe_protocol::mcp::{Descriptor, ListKind};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::trace::FORWARD_STEP;
 use troupe_protocol::upstream::{UpstreamInfo, UpstreamState};
@@ -117,21 +117,20 @@ impl PlacedServer {
         }
     }
 
-    /// The shared process after it was told that a call needs the newer era, if it uses that era then.
-    pub async fn in_newer_era(&self, deadline: Deadline) -> Option<Self> {
-        let pool = &self.connection_pool;
-        let info = match self.place() {
+    /// Tells the shared process that a call needs the newer era. A failure costs only the note in the status.
+    pub async fn report_newer_era_needed(&self, deadline: Deadline) {
+        match self.place() {
             ServerLocation::Here => {
-                let pooled_server = self.pooled_server(deadline).await.ok()?;
-                newer_era::use_newer_era(&pooled_server, deadline).await.ok()?
+                if let Ok(pooled_server) = self.pooled_server(deadline).await {
+                    let _ = newer_era::note_need(&pooled_server, deadline).await;
+                }
             }
-            ServerLocation::At(_) => pool.remote(&self.name).use_newer_era(deadline).await.ok()?,
-            ServerLocation::Nowhere(_) => return None,
-        };
-        (info.era == Era::Modern).then(|| Self {
-            own_info: Some(info),
-            ..self.clone()
-        })
+            ServerLocation::At(_) => {
+                let remote = self.connection_pool.remote(&self.name);
+                let _ = remote.report_newer_era_needed(deadline).await;
+            }
+            ServerLocation::Nowhere(_) => {}
+        }
     }
 
     pub fn name(&self) -> &ServerName {

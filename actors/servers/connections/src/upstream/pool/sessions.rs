@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::collections::HashSet;
 use std::time::Duration;
 use troupe_cluster::ActorLocation;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::mcp::Era;
 use troupe_protocol::server::ServerName;
 use troupe_runtime::OpaqueArc;
@@ -36,9 +35,9 @@ impl UpstreamConnectionPool {
             })
     }
 
-    /// Whether this node can reach a majority, and all nodes agree where a session is.
+    /// Whether this node can reach a majority, which decides where a session is.
     pub(in crate::upstream) fn places_sessions(&self) -> bool {
-        self.cluster.holds_lease() && self.cluster.membership().format() >= ClusterFormat::V5
+        self.cluster.holds_lease()
     }
 
     /// Whether all callers share a placed session at this server.

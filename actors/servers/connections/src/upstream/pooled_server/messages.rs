@@ -33,8 +33,8 @@ pub(in crate::upstream) enum UpstreamMessage {
     RetryDue(u64),
     /// Reconnect, because the registered transport has changed or a restart was requested.
     Reconfigured(Transport),
-    /// Restart the process in the newer era. Replies when the old connection is no longer used.
-    NewerEraNeeded { restarts: bool, reply: Reply<()> },
+    /// A call has failed because the process uses the older era.
+    NewerEraNeeded(Reply<()>),
     /// Secrets that the transport refers to have changed.
     SecretsChanged,
     /// Fingerprint of the current secrets; `None` if one is missing.

@@ -93,7 +93,7 @@ pub(in crate::upstream) enum UpstreamRequest {
         asked_in: u128,
         takes_questions: bool,
     },
-    /// A call of the shared process needs the newer era: [`UpstreamResponse::Text`] with the `UpstreamInfo` after a possible restart. Format 5.
+    /// A call of the shared process needs the newer era: [`UpstreamResponse::Text`] with the `UpstreamInfo`.
     NewerEra,
 }
 

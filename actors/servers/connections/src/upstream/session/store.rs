@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use troupe_cluster::ClusterHandle;
-use troupe_protocol::cluster::{ClusterFormat, FormatError};
 use troupe_protocol::server::{ServerName, Sharing};
 use troupe_protocol::upstream::UpstreamInfo;
 use troupe_runtime::Deadline;
@@ -74,8 +73,6 @@ pub(in crate::upstream) enum SessionStoreError {
     #[error(transparent)]
     Vault(#[from] VaultError),
     #[error(transparent)]
-    Format(#[from] FormatError),
-    #[error(transparent)]
     Json(#[from] serde_json::Error),
     #[error("this node cannot reach a majority of the cluster")]
     NoMajority,
@@ -138,12 +135,20 @@ impl StoredSessions {
         restarted_at.map_or(0, |at| at.unix_ms())
     }
 
-    /// Whether all callers share the server's session, and all nodes agree on that. Below format 5, a node
-    /// of release 0.5 has its own.
+    /// Whether all callers share the server's session.
     pub(in crate::upstream) fn is_shared_by_all(&self, server: &ServerName) -> bool {
-        !self.servers.has_default_sharing(server)
-            && self.servers.sharing(server) == Sharing::Shared
-            && self.cluster.membership().format() >= ClusterFormat::V5
+        !self.servers.has_default_sharing(server) && self.servers.sharing(server) == Sharing::Shared
+    }
+
+    /// Whether a person has a session at the server that all of this person's clients continue.
+    pub(in crate::upstream) fn has_sessions_of_people(&self, server: &ServerName) -> bool {
+        let folder = self.servers.folder(server);
+        let uses = format!("{folder}/uses/");
+        let registered_at_ms = self.registered_at_ms(server);
+        let mut records = self.tree.scan_prefix(&format!("{folder}/")).flatten();
+        records.any(|(key, record)| {
+            !key.starts_with(&uses) && !record.owner.is_empty() && record.registered_at_ms == registered_at_ms
+        })
     }
 
     pub(in crate::upstream) fn contains(&self, server: &ServerName, connection: &ConnectionKey) -> bool {
@@ -330,10 +335,6 @@ impl StoredSessions {
     }
 
     pub(in crate::upstream) async fn write(&self, batch: RecordBatch) -> Result<(), SessionStoreError> {
-        self.cluster
-            .membership()
-            .format()
-            .require(ClusterFormat::V5, "a stored session")?;
         if !self.cluster.holds_lease() {
             return Err(SessionStoreError::NoMajority);
         }

@@ -52,8 +52,6 @@ pub(in crate::upstream) struct Connection {
     pub has_caller_placeholder: bool,
     /// The names of the client's headers that the server gets.
     pub pass_headers: Vec<String>,
-    /// The calls of tools, prompts and resources that the process has received.
-    pub calls_received: AtomicUsize,
     link: TransportLink,
     dialect: Dialect,
     /// The `subscriptions/listen` request for resources at a modern server over stdio.
@@ -119,7 +117,6 @@ impl Connection {
             info: Arc::new(info),
             has_caller_placeholder: false,
             pass_headers: Vec::new(),
-            calls_received: AtomicUsize::new(0),
             link,
             dialect,
             resources: Mutex::default(),
@@ -164,12 +161,7 @@ impl Connection {
             call.trace,
         );
         let answered = match &self.link {
-            TransportLink::Stdio(link) => {
-                if CALLS.contains(&call.method) {
-                    self.calls_received.fetch_add(1, Ordering::Relaxed);
-                }
-                link.call(call.id, line).await
-            }
+            TransportLink::Stdio(link) => link.call(call.id, line).await,
             TransportLink::Sse(link) => boxed(|| link.call(call.id, call.caller, line)).await,
             TransportLink::Local(_) => Err(TransportFailure::NotSent(
                 "the server has no connection".to_owned(),

@@ -275,8 +275,7 @@ impl ImportPlanner<'_> {
 
     /// A registered server gets its recipe only when it enters the sandbox, so that an administrator's later changes stay.
     fn use_recipe(&self, item: &mut ImportItem, entered: &mut EnteredValues, stored: &Operation) {
-        // Servers of release 0.5 keep what an import gave them there.
-        if stored.sandbox.is_none() && stored.has_agent_defaults && self.sandbox.is_some() {
+        if stored.sandbox.is_none() && self.sandbox.is_some() {
             if let Some(recipe) = &mut entered.recipe
                 && stored.sharing_chosen == Some(true)
             {

@@ -59,7 +59,7 @@ async fn apply(store: &Store, change: impl FnOnce(&mut RegistryDraft)) -> Vec<St
     let vault = store.replicated::<String>(VAULT_TREE, 1, LifeCycle::TEST);
     let sealer = Arc::new(OpenVault(vault.clone()));
     let node = troupe_protocol::id::NodeId::from_ulid(1_u128.into());
-    let mut draft = RegistryDraft::read(store, sealer, Capacity::DEFAULT, ClusterFormat::V4, node)
+    let mut draft = RegistryDraft::read(store, sealer, Capacity::DEFAULT, node)
         .await
         .unwrap();
     change(&mut draft);

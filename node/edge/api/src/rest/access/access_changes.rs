@@ -179,9 +179,8 @@ pub fn virtual_names(state: &ApiState, rule: &NewAccessRule) -> Vec<String> {
     names
 }
 
-/// Refuses a rule that a node would ignore, or that names something else than it means.
+/// Refuses a rule that names something else than it means.
 pub fn check_rule(state: &ApiState, rule: &NewAccessRule) -> ApiResult<()> {
-    state.cluster.membership().format().check_rule(rule)?;
     for name in rule.except_servers.iter().flatten() {
         let is_server = name == BUILTIN_SERVER || state.registry.view().entry(name).is_some();
         if !is_server && state.virtual_servers.get(name).is_none() {

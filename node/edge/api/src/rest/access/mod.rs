@@ -106,9 +106,6 @@ async fn create_user(
     if let Some(rule) = &rule {
         access_changes::check_rule(&state, rule)?;
     }
-    if new.expires_at.is_some() {
-        state.cluster.membership().format().check_end_dates()?;
-    }
     let mut account = None;
     if let Some(subject) = &new.account {
         let id = state.issuers.user_id_of(subject).await;
@@ -152,9 +149,6 @@ async fn change_user(
     ApiJson(patch): ApiJson<UserPatch>,
 ) -> ApiResult<(Extension<ChangeWarnings>, Json<ListedUser>)> {
     let sets_end_date = patch.expires_at.flatten().is_some();
-    if sets_end_date {
-        state.cluster.membership().format().check_end_dates()?;
-    }
     let is_demoted = |user: &User| user.name == name && patch.role.is_some_and(|role| role < user.role);
     let is_departure = sets_end_date
         || patch.is_deactivated == Some(true)

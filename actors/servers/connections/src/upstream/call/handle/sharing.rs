@@ -1,7 +1,6 @@
 //! Chooses the connection of a caller: that of everybody, of its person, or its own.
 
 use troupe_outbound::UpstreamError;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::mcp::{Era, Profile};
 use troupe_protocol::server::{ServerName, Sharing};
 use troupe_runtime::{Deadline, boxed};
@@ -54,6 +53,12 @@ impl UpstreamsHandle {
         pool.is_placed(name) && !pool.is_personal(name) && pool.servers.sharing(name) == Sharing::Shared
     }
 
+    /// Whether a person has a stored session at the server that all of this person's clients continue.
+    pub fn has_sessions_of_people(&self, name: &ServerName) -> bool {
+        let sessions = self.connection_pool.settings.stored_sessions.as_ref();
+        sessions.is_some_and(|sessions| sessions.has_sessions_of_people(name))
+    }
+
     /// Whether the caller is a window with its own process, and the shared process lists what that one would when it starts. A new
     /// process knows its person only by a sandbox's home, although SDKs mark lists as private by default.
     pub fn starts_with_common_list(
@@ -99,11 +104,11 @@ impl UpstreamsHandle {
         let pool = &self.connection_pool;
         let name = upstream.name();
         let mut sharing = pool.servers.sharing(name);
-        // A command of release 0.5 keeps the temporary home of an MCP session, also in a window: it may lock its files.
+        // Before the migration, nodes of format 6 give such a session its own process, also in a window.
         if sharing == Sharing::PerSession
             && let Some(session) = caller.session
             && pool.is_placed(name)
-            && !pool.servers.has_agent_defaults(name)
+            && pool.servers.awaits_migration(name)
         {
             return ConnectionIdentity::of_session(session);
         }
@@ -146,7 +151,6 @@ impl UpstreamsHandle {
             profile = profile.of_one_client();
         } else if matches!(identity, ConnectionIdentity::Principal(_))
             && pool.servers.has_one_process_per_principal(name)
-            && pool.cluster.membership().format() >= ClusterFormat::V6
         {
             // Otherwise the chat, which shows forms, would have another browser than the same person's other calls.
             profile = Profile::all_shared();

@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use troupe_cluster::{Rpc, ServiceError};
 use troupe_protocol::access::{Principal, WindowId};
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_runtime::{Deadline, OpaqueArc, boxed_future};
 
 use super::UpstreamsHandle;
@@ -40,9 +39,9 @@ struct WindowReport {
 }
 
 impl UpstreamsHandle {
-    /// The window that has this name under the principal's credentials; `None` until all members know windows.
+    /// The window that has this name under the principal's credentials; `None` for an empty name.
     pub fn window_named(&self, principal: &Principal, name: &[u8]) -> Option<WindowId> {
-        if name.is_empty() || self.connection_pool.cluster.membership().format() < ClusterFormat::V6 {
+        if name.is_empty() {
             return None;
         }
         let key = principal.key_id.map(|id| id.to_string()).unwrap_or_default();

@@ -206,11 +206,7 @@ pub(super) async fn install(
     let installed = destination(server, files, options, settings)
         .provide(installation)
         .await;
-    let confirmation = installed.map_err(not_installed)?.confirmation;
-    // Release 0.3 has shared no versions.
-    if confirmation.is_known() {
-        confirmation.confirm(log).await;
-    }
+    installed.map_err(not_installed)?;
     Ok(())
 }
 

@@ -1,0 +1,158 @@
+//! Gives servers of earlier formats today's defaults, once all members have format 7. A restore can bring such servers back, so
+//! the loop never ends.
+//!
+//! A command is migrated by its home node. That node has the files that the command names, and they bind it there afterwards.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use troupe_protocol::api::Severity;
+use troupe_protocol::cluster::{ClusterFormat, Membership};
+use troupe_protocol::id::NodeId;
+use troupe_protocol::server::ServerEntry;
+use troupe_runtime::Deadline;
+
+use crate::context::PlacementContext;
+use crate::error::PlacementError;
+use crate::needs::ServerRequirements;
+use crate::record::FilesRecord;
+
+/// The pause while a server waits for its placement, its claim or a leader.
+const RETRY_AFTER: Duration = Duration::from_millis(250);
+/// How long a restore waits. A server whose node is away is migrated when that node returns.
+const RESTORE_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Never returns.
+pub(crate) async fn run(context: Arc<PlacementContext>) {
+    let mut epochs = context.cluster.epochs();
+    let mut servers = context.registry.subscribe();
+    loop {
+        epochs.mark_unchanged();
+        servers = servers.resubscribe();
+        if is_due(&context) && context.cluster.holds_lease() {
+            let registry = context.registry.view();
+            for entry in registry.awaiting_migration() {
+                if let Err(error) = migrate(&context, entry).await {
+                    tracing::debug!(server = %entry.name, %error, "cannot migrate a server yet");
+                }
+            }
+        }
+        tokio::select! {
+            Ok(()) = epochs.changed() => {}
+            _ = servers.recv() => {}
+            () = tokio::time::sleep(RETRY_AFTER), if is_due(&context) => {}
+        }
+    }
+}
+
+/// Waits a while for the servers of a restore.
+pub(crate) async fn wait_until_done(context: &PlacementContext, deadline: Deadline) {
+    let deadline = deadline.earlier(Deadline::within(RESTORE_TIMEOUT));
+    while is_due(context) && !deadline.is_over() {
+        tokio::time::sleep(RETRY_AFTER).await;
+    }
+}
+
+/// Until the last node is upgraded, one can go back to the previous release and find its servers unchanged.
+fn is_due(context: &PlacementContext) -> bool {
+    context.cluster.membership().format() >= ClusterFormat::V7
+        && context.registry.view().awaiting_migration().next().is_some()
+}
+
+/// Does nothing if the server is another node's task, or is not ready.
+async fn migrate(context: &PlacementContext, entry: &ServerEntry) -> Result<(), PlacementError> {
+    let membership = context.cluster.membership();
+    let needs = context.needs_of(entry).filter(|needs| !needs.is_stateless);
+    let home = needs.as_ref().and_then(|needs| context.placement_of(needs));
+    match (&needs, home.map(|placement| placement.home)) {
+        (Some(needs), Some(home)) if home == context.own && is_ready(needs, &membership) => {
+            prepare_files(context, needs, &membership).await?;
+        }
+        // No node may match, and then the server gets no placement.
+        (Some(needs), None) if needs.on.is_some() && context.cluster.leads() => {}
+        (None, _) if context.cluster.leads() => {}
+        _ => return Ok(()),
+    }
+    let name = &entry.name;
+    let has_sessions = context.upstreams.has_sessions_of_people(name);
+    let migrated = context.registry.migrate(name, has_sessions).await?;
+    let was_spread = needs.is_some_and(|needs| needs.spreads_people()) && membership.members.len() > 1;
+    let node = context.cluster.name_of(context.own);
+    let (severity, text) = if migrated.operation.sharing != entry.operation.sharing {
+        let text = format!(
+            "{name} now has --sharing per_principal, so that the windows of a user continue in that user's session. To give \
+             each window its own, run `troupe server set {name} --sharing per_session`."
+        );
+        (Severity::Info, text)
+    } else if entry.operation.has_unchosen_shared_session() && entry.operation.enabled {
+        let text = format!(
+            "If {name} issues session IDs, its users no longer share one session. To share one, run `troupe server set \
+             {name} --sharing shared`."
+        );
+        (Severity::Info, text)
+    } else if was_spread && entry.operation.sandbox.is_none() {
+        let text = format!(
+            "{name} now runs the processes of all users on {node}. It has no sandbox, so files that it wrote on other nodes \
+             stay there; copy them to {node}."
+        );
+        (Severity::Warning, text)
+    } else {
+        return Ok(());
+    };
+    context.announce(name, severity, text).await;
+    Ok(())
+}
+
+/// Whether the homes that format 3 has left are claimed, or can be gathered.
+fn is_ready(needs: &ServerRequirements, membership: &Membership) -> bool {
+    if !needs.is_sandboxed || needs.stays_with_files {
+        true
+    } else if needs.spreads_people() {
+        membership.members.keys().all(|node| membership.is_alive(*node))
+    } else {
+        needs.files.is_some()
+    }
+}
+
+async fn prepare_files(
+    context: &PlacementContext,
+    needs: &ServerRequirements,
+    membership: &Membership,
+) -> Result<(), PlacementError> {
+    let before = context.files.get(&needs.key())?;
+    let others = membership.members.keys().copied();
+    let others = others.filter(|node| *node != context.own).collect();
+    match record_for_migration(needs, before.as_ref(), context.own, others) {
+        Some(after) if Some(&after) != before.as_ref() => {
+            context
+                .write_files(&needs.key(), before.as_ref(), &after, None)
+                .await
+        }
+        _ => Ok(()),
+    }
+}
+
+/// The record with which the migrated server finds its files at its home.
+fn record_for_migration(
+    needs: &ServerRequirements,
+    before: Option<&FilesRecord>,
+    home: NodeId,
+    others: Vec<NodeId>,
+) -> Option<FilesRecord> {
+    let mut files = before.cloned();
+    if needs.is_sandboxed && needs.spreads_people() {
+        let files = files.get_or_insert_with(|| FilesRecord::new(home));
+        files.holder = home;
+        files.claims = files.claims.max(1);
+        files.copy = None;
+        files.scattered_on = others;
+    }
+    // Only the first write was recorded. The server may have moved since, because that write did not bind it.
+    if let Some(files) = &mut files
+        && files.written_on.is_some()
+        && needs.bound_to().is_none()
+    {
+        files.written_on = Some(home);
+    }
+    files
+}

@@ -1,0 +1,102 @@
+//! Gives a server of an earlier format the defaults of a new one. Pure. `troupe_placement` decides when, and on which node.
+
+use troupe_outbound::ConnectOptions;
+use troupe_protocol::server::Sharing;
+use troupe_protocol::time::Timestamp;
+
+use crate::placement;
+use crate::record::ServerRecord;
+use crate::state::{RegistryChange, request_restart, updated};
+
+/// An empty change for a server that has today's defaults.
+pub(crate) fn migrate(stored: &ServerRecord, has_sessions_of_people: bool, now: Timestamp) -> RegistryChange {
+    if !stored.operation.awaits_migration() {
+        return RegistryChange::default();
+    }
+    let mut record = stored.clone();
+    let operation = &mut record.operation;
+    placement::follow_transport(operation, None);
+    let is_chosen = operation.sharing_chosen == Some(true) || !operation.sharing.is_shared();
+    operation.sharing_chosen = Some(is_chosen);
+    // By default, each window would leave its user's session, and what the server keeps in it.
+    if operation.has_session_per_window() && has_sessions_of_people {
+        operation.sharing = Sharing::PerPrincipal;
+        operation.sharing_chosen = Some(true);
+    }
+    if ConnectOptions::of(operation) != ConnectOptions::of(&stored.operation) {
+        request_restart(operation, now);
+    }
+    updated(record, now)
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use serde_json::{Value, from_value, json, to_value};
+    use troupe_protocol::server::ServerName;
+
+    use super::*;
+
+    const NOW_MS: i64 = 1_000;
+
+    fn record(transport: &Value, mut operation: Value) -> ServerRecord {
+        operation["enabled"] = true.into();
+        operation["transport"] = transport.clone();
+        let at = Timestamp::from_unix_ms(0);
+        ServerRecord {
+            name: ServerName::new("shop").unwrap(),
+            operation: from_value(operation).unwrap(),
+            own_secrets: Vec::new(),
+            revision: 1,
+            created_at: at,
+            updated_at: at,
+            versions: Vec::new(),
+        }
+    }
+
+    /// Checks the migrated settings, and that a second migration changes nothing. Returns whether the server restarts.
+    fn assert_migrates(transport: &Value, stored: Value, has_sessions: bool, mut expected: Value) -> bool {
+        let now = Timestamp::from_unix_ms(NOW_MS);
+        let change = migrate(&record(transport, stored), has_sessions, now);
+        assert!(migrate(&change.puts[0], has_sessions, now).is_empty());
+        let mut operation = change.puts[0].operation.clone();
+        let restarts = operation.restarted_at.take().is_some();
+        expected["has_agent_defaults"] = true.into();
+        let expected = record(transport, expected).operation;
+        assert_eq!(to_value(operation).unwrap(), to_value(expected).unwrap());
+        restarts
+    }
+
+    #[test]
+    fn a_url_gets_no_shared_session_that_was_not_chosen() {
+        let url = json!({ "type": "streamable_http", "url": "https://shop.example/mcp" });
+        let default = json!({ "sharing_chosen": false });
+        let shared = json!({ "sharing_chosen": true });
+        let separate = json!({ "sharing": "per_principal", "sharing_chosen": true });
+        for (stored, has_sessions, expected, restarts) in [
+            (&json!({}), false, &default, true),
+            (&json!({ "sharing": "per_principal" }), false, &separate, false),
+            (&default, false, &default, false),
+            (&default, true, &separate, false),
+            (&shared, true, &shared, false),
+        ] {
+            let has_restarted = assert_migrates(&url, stored.clone(), has_sessions, expected.clone());
+            assert_eq!(has_restarted, restarts, "{stored}");
+        }
+    }
+
+    #[test]
+    fn a_command_stays_with_its_files_and_keeps_a_chosen_generation() {
+        let command = json!({ "type": "stdio", "command": "shop" });
+        let with = |generation| json!({ "sharing_chosen": false, "stays_with_files": true, "generation": generation });
+        assert_migrates(&command, json!({}), false, with("auto"));
+        for generation in ["auto", "modern"] {
+            assert!(!assert_migrates(
+                &command,
+                with(generation),
+                true,
+                with(generation)
+            ));
+        }
+    }
+}

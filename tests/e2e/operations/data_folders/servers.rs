@@ -1,0 +1,102 @@
+//! The servers of earlier formats get the defaults of new ones.
+
+use serde_json::{Value, json};
+use troupe_tests::mcp::{self, Era, Person};
+use troupe_tests::{Node, NodeOptions, eventually, parts};
+
+use super::{SOON, unpack};
+
+/// Checks that a server has the options that were stored, and today's defaults.
+pub fn assert_migrated(name: &str, shown: &Value, stored: &Value) {
+    let mut expected = stored.clone();
+    if stored["has_agent_defaults"] != true {
+        expected["has_agent_defaults"] = true.into();
+        expected["sharing_chosen"] =
+            (stored["sharing_chosen"] == true || stored["sharing"].is_string()).into();
+        if stored["transport"]["type"] == "stdio" {
+            expected["stays_with_files"] = true.into();
+            expected["generation"] = stored["generation"].as_str().unwrap_or("auto").into();
+        }
+        // `setup::round_trip` compares the data path with that of a new server.
+        for field in ["data_path", "restarted_at"] {
+            if let Some(value) = shown.get(field) {
+                expected[field] = value.clone();
+            }
+        }
+    }
+    assert_eq!(shown, &expected, "{name}");
+}
+
+#[tokio::test]
+async fn a_server_of_0_3_with_a_writable_path_stays_with_its_files_when_a_node_joins() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    unpack("0.3.0", folder.path());
+    let first = NodeOptions::default()
+        .data(folder.path().join("data"))
+        .start()
+        .await;
+    first.wait_migrated().await;
+    let second = join_second_node(&first).await;
+    let enabled = json!({ "enabled": true });
+    first.api.patch("/api/v1/servers/boxed", &enabled).await.ok();
+
+    eventually("the warning that it cannot fail over", SOON, async || {
+        let status = first.api.get("/api/v1/status").await.ok();
+        let mut warnings = status["warnings"].as_array()?.iter();
+        let is_bound = |warning: &Value| warning["code"] == "server_bound" && warning["subject"] == "boxed";
+        warnings.any(is_bound).then_some(())
+    })
+    .await;
+    let status = second.cli(&["status"]).await.stdout;
+    assert!(!status.contains("conversation.confirm_urls"), "{status}");
+}
+
+#[tokio::test]
+async fn commands_of_0_4_choose_their_generation_as_new_ones_do() {
+    let Some(desk) = parts::desk(None) else { return };
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    unpack("0.4.0", folder.path());
+    let first = NodeOptions::default()
+        .environment("TROUPE_UPSTREAM_MOVE_BACK_AFTER_MS", "86400000")
+        .data(folder.path().join("data"))
+        .start()
+        .await;
+    first.wait_migrated().await;
+    // This guard would hold the tools of the new command.
+    first.api.delete("/api/v1/guards/definitions").await.ok();
+    for server in ["twins", "payroll"] {
+        let mut arguments = vec!["server", "set", server, "--"];
+        arguments.extend(desk.iter().map(String::as_str));
+        first.cli(&arguments).await.ok();
+    }
+    let call = async |node: &Node, era: Era, server: &str, tool: &str| {
+        node.wait_online(server).await;
+        let url = node.url("/mcp");
+        let client = mcp::connect_as(Person::default(), &url, Some(&node.key), era).await;
+        let tool = format!("{server}__{tool}");
+        match mcp::call(&client.expect("a client"), &tool, json!({})).await {
+            Ok(result) => mcp::text(&result),
+            Err(error) => error.to_string(),
+        }
+    };
+
+    // A stateless server follows its client. Only the legacy generation can sign, and only the modern one can confirm.
+    assert_eq!(call(&first, Era::Legacy, "twins", "sign").await, "ada");
+    assert_eq!(call(&first, Era::Modern, "twins", "confirm").await, "accept");
+    // A shared process keeps its generation, and the error names the option, also at a node that does not run it.
+    let second = join_second_node(&first).await;
+    let refused = call(&second, Era::Modern, "payroll", "confirm").await;
+    assert!(
+        refused.contains("troupe server set payroll --generation modern"),
+        "{refused}"
+    );
+}
+
+async fn join_second_node(first: &Node) -> Node {
+    let invitation = first.cli(&["node", "invite", "--json"]).await.json();
+    let mut second = NodeOptions::default().arguments(&["--name", "second"]).create();
+    second.use_key(&first.key);
+    second.join_at_start(invitation["join"].as_str().expect("a join string"));
+    second.start_again().await;
+    second
+}

@@ -1,0 +1,164 @@
+//! Servers that the last release still treats by their first format get today's defaults with the last node, and keep their data.
+
+use std::path::Path;
+
+use serde_json::{Value, json};
+use troupe_tests::api::Api;
+use troupe_tests::cluster::notes;
+use troupe_tests::cluster::servers::first_answer;
+use troupe_tests::mcp::Era;
+use troupe_tests::{Cluster, ClusterOptions, NodeOptions, binary, parts};
+
+use super::windows::{add_item, open_window, start_basket};
+use super::{released, replace_program, wait_released};
+
+/// Enough that each node runs some of them.
+const PEOPLE: usize = 12;
+
+/// A cluster of the last release with the records of an earlier one, which a backup carries unchanged.
+async fn released_cluster_on(archive: &str, folder: &Path) -> Cluster {
+    let archive = format!("{}/data_folders/{archive}.tar.gz", env!("CARGO_MANIFEST_DIR"));
+    let mut tar = std::process::Command::new("tar");
+    let unpacked = tar.args(["-xzpf", &archive, "-C"]).arg(folder).status();
+    assert!(unpacked.expect("tar runs").success());
+    let old = NodeOptions::default()
+        .program(released())
+        .data(folder.join("data"));
+    let backup = folder.join("old.backup");
+    let backup = backup.to_str().expect("UTF-8");
+    old.start().await.cli(&["backup", backup]).await.ok();
+    // Servers return to their homes only when the migration binds them there.
+    let options = ClusterOptions::default().environment("TROUPE_UPSTREAM_MOVE_BACK_AFTER_MS", "86400000");
+    let cluster = options.program(released()).start(3).await;
+    cluster.nodes[0]
+        .cli(&["restore", backup, "--replace-everything"])
+        .await
+        .ok();
+    // This guard would hold the tools of the new commands.
+    cluster.nodes[0]
+        .api
+        .delete("/api/v1/guards/definitions")
+        .await
+        .ok();
+    cluster
+}
+
+async fn set_server(cluster: &Cluster, name: &str, options: &[&str]) {
+    let command = [&["server", "set", name], options].concat();
+    cluster.nodes[0].cli(&command).await.ok();
+}
+
+async fn operation(api: &Api, server: &str) -> Value {
+    api.get(&format!("/api/v1/servers/{server}")).await.ok()["operation"].take()
+}
+
+#[tokio::test]
+#[ignore = "needs the released program: make test-upgrade"]
+async fn servers_of_0_3_change_with_the_last_node_and_keep_their_files() {
+    if parts::sandbox().is_none() {
+        return;
+    }
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let mut cluster = released_cluster_on("0.3.0", folder.path()).await;
+    let shared = folder.path().join("shared");
+    std::fs::create_dir(&shared).expect("a folder");
+    cluster
+        .explained(async |cluster: &mut Cluster| {
+            let api = cluster.nodes[0].api.clone();
+            let separate = [
+                "--sandbox",
+                "--sharing",
+                "per_principal",
+                "--",
+                notes::PROGRAM,
+                "of-each",
+            ];
+            set_server(cluster, "napper", &separate).await;
+            let writing = [
+                "--allow-write",
+                shared.to_str().expect("UTF-8"),
+                "--",
+                notes::PROGRAM,
+                "of-all",
+            ];
+            set_server(cluster, "ledger", &writing).await;
+            let mut people = Vec::new();
+            for number in 0..PEOPLE {
+                let name = format!("person-{number}");
+                let key = api
+                    .post("/api/v1/keys", &json!({ "name": name, "role": "admin" }))
+                    .await;
+                let person = api.with_key(key.ok()["key"].as_str());
+                first_answer(&person, "napper", "write", &json!({ "text": name })).await;
+                people.push((person, name));
+            }
+            let has_homes = cluster
+                .nodes
+                .iter()
+                .map(|node| node.data().join("servers/napper/homes").exists());
+            assert!(has_homes.filter(|has_homes| *has_homes).count() > 1);
+            first_answer(&api, "ledger", "write", &json!({ "text": "of all" })).await;
+            let home = cluster.node_of("ledger").await;
+            let before = operation(&api, "ledger").await;
+
+            for node in 0..2 {
+                replace_program(cluster, node, None).await;
+            }
+            wait_released(cluster, 0, &["node-2"]).await;
+            assert_eq!(operation(&api, "ledger").await, before);
+            let findings = cluster.nodes[0].cli(&["doctor"]).await.stdout;
+            assert!(
+                findings.contains("tides: all users share one session"),
+                "{findings}"
+            );
+            for (person, note) in &people {
+                assert_eq!(&first_answer(person, "napper", "read", &json!({})).await, note);
+            }
+
+            replace_program(cluster, 2, None).await;
+            cluster.nodes[0].wait_migrated().await;
+            let placement = cluster.wait_placed_on("ledger", home).await;
+            assert!(placement["bound_by"].is_string(), "{placement}");
+            assert_eq!(first_answer(&api, "ledger", "read", &json!({})).await, "of all");
+            assert_eq!(operation(&api, "tides").await["sharing_chosen"], false);
+            // The homes are one server's now, and move together.
+            for _ in 0..2 {
+                for (person, note) in &people {
+                    assert_eq!(&first_answer(person, "napper", "read", &json!({})).await, note);
+                }
+                let next = (cluster.node_of("napper").await + 1) % 3;
+                let command = ["server", "move", "napper", &Cluster::name(next)];
+                cluster.nodes[0].cli(&command).await.ok();
+            }
+        })
+        .await;
+}
+
+#[tokio::test]
+#[ignore = "needs the released program: make test-upgrade"]
+async fn a_window_continues_its_users_session_at_a_url_of_0_5() {
+    let Some((_basket, url)) = start_basket().await else {
+        return;
+    };
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let mut cluster = released_cluster_on("0.5.0", folder.path()).await;
+    set_server(&cluster, "gauge", &["--url", &url]).await;
+    cluster.nodes[0].wait_tools("gauge").await;
+    let window = open_window(binary::path(), &cluster.nodes[0], Era::Legacy).await;
+    let mut items = vec!["tea".to_owned()];
+    assert_eq!(add_item(&window, "gauge", "tea").await, "tea");
+
+    for node in 0..3 {
+        replace_program(&mut cluster, node, None).await;
+        if node == 2 {
+            cluster.nodes[0].wait_migrated().await;
+        }
+        let item = format!("item-{node}");
+        items.push(item.clone());
+        assert_eq!(add_item(&window, "gauge", &item).await, items.join(" "));
+    }
+    let api = &cluster.nodes[0].api;
+    assert_eq!(operation(api, "gauge").await["sharing"], "per_principal");
+    // No session of this one has data.
+    assert_eq!(operation(api, "tides").await["sharing_chosen"], false);
+}
