@@ -64,7 +64,8 @@ pub fn decode_unicode(bytes: &[u8]) -> Result<String, NotUnicode> {
         let line = line_with('\0');
         Err(NotUnicode::NullCharacter { line })
     } else if has_errors {
-        let (encoding, line) = (encoding.name(), line_with(char::REPLACEMENT_CHARACTER));
+        let encoding = encoding.name();
+        let line = line_with(char::REPLACEMENT_CHARACTER);
         Err(NotUnicode::Invalid { encoding, line })
     } else {
         Ok(text.into_owned())

@@ -52,7 +52,8 @@ impl<'a> Records<'a> {
             return Ok(Some(cells));
         }
         loop {
-            let (cell, line) = (self.read_cell(), self.line);
+            let line = self.line;
+            let cell = self.read_cell();
             if has_open_mark(cell.written, self.separator) {
                 return Err(ReadError::Unclear(format!(
                     "line {line} has a quotation mark that is not closed, so its cells cannot be told apart. Close or remove the mark"
@@ -60,7 +61,8 @@ impl<'a> Records<'a> {
             }
             self.line += cell.value.matches('\n').count();
             if self.line > line && self.remark.is_none() {
-                let (column, last_line) = (cells.len() + 1, self.line);
+                let column = cells.len() + 1;
+                let last_line = self.line;
                 self.remark = Some(format!(
                     "The first cell that spans lines is in column {column}, from line {line} to line {last_line}. If these \
                      lines are rows, remove its quotation marks."
