@@ -313,8 +313,10 @@ impl ProcessingJob<'_> {
         image_refusal: Option<String>,
         guessed_encoding: Option<&str>,
     ) -> Result<(), DocumentError> {
-        let may_differ = image_refusal.is_some() || guessed_encoding.is_some();
-        let Some(derived) = self.record.derived().filter(|_| may_differ) else {
+        if image_refusal.is_none() && guessed_encoding.is_none() {
+            return Ok(());
+        }
+        let Some(derived) = self.record.derived() else {
             return Ok(());
         };
         let deadline = Deadline::within(FETCH_TIMEOUT);
