@@ -468,6 +468,7 @@ mod tests {
             "made_at": "2027-01-14T09:30:00Z", "put": 1, "removed": 0, "unchanged": 0, "with_secrets": false,
             "keys_renamed": [{ "from": "admin", "to": "admin-restored" }],
             "keys_of_other_nodes": ["admin@alpha"],
+            "withdrawals": KeptWithdrawals { are_complete: true, ..KeptWithdrawals::default() },
             "secrets_to_set": ["token", "server/shop/scheme/api_key.2", "server/shop/header/X-Team"],
         });
         let restored: Restored = serde_json::from_value(answer).unwrap();

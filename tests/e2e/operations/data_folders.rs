@@ -110,7 +110,8 @@ fn options_of_then(machines: &Machines, folder: &Path, expected: &Value) -> Node
 
 async fn opens(release: &str) {
     let folder = tempfile::tempdir().expect("a temporary folder");
-    let expected = unpack(release, folder.path());
+    let stored = unpack(release, folder.path());
+    let expected = servers::expect_after_migration(release, stored.clone());
     for member in expected.as_object().expect("an object").keys() {
         assert!(MEMBERS.contains(&member.as_str()), "nothing checks {member}");
     }
@@ -139,7 +140,7 @@ async fn opens(release: &str) {
     keeps_changes(&node, &expected).await;
     if expected.get("backup").is_some() {
         node.kill().await;
-        backup::restores(options.start().await, folder.path(), &expected).await;
+        backup::restores(options.start().await, folder.path(), &stored).await;
     }
 }
 

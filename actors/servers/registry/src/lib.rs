@@ -14,7 +14,6 @@
 //! - `options`: checks and sets the options of a new or changed server
 //! - `placement`: the settings that say on which nodes a process may run; `passed_headers`: the headers of clients that a server gets
 //! - `data_path`: whether a command names a data file, which binds it to a node
-//! - `migration`: today's defaults for a server of an earlier format
 //! - `answer_within`: the settings that let tool calls outlive their callers
 //! - `setup`: servers as a setup has them, and many changes as one batch
 //! - `dependents`: what else is stored under a server's name; `soft_deleted`: where removals keep it; `account_origin`: who gets accounts
@@ -39,7 +38,6 @@ pub mod import;
 pub mod install;
 mod list;
 mod messages;
-mod migration;
 mod official;
 mod options;
 pub mod package_change;

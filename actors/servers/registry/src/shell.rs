@@ -30,10 +30,10 @@ use crate::messages::{
 use crate::options;
 use crate::record::ServerRecord;
 use crate::secrets::SecretSealer;
-use crate::state::{Registration, RegistryChange, RegistryState};
+use crate::state::{Registration, RegistryChange, RegistryState, migration};
 use crate::storage::{ChangePart, RegistryStorage, StoredChanges};
 use crate::view::RegistryView;
-use crate::{Installation, install, migration, package_change, package_locks, server_data};
+use crate::{Installation, install, package_change, package_locks, server_data};
 
 /// The registry at `node/registry`: how to start it, and its handle.
 ///

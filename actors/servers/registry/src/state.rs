@@ -2,6 +2,9 @@
 //!
 //! Each decision looks at what is registered and answers with a [`RegistryChange`]: what is to be stored, and which secrets
 //! go. Nothing has happened until the change was stored and is given to [`RegistryState::apply`].
+//! `migration` gives a server of an earlier format today's defaults.
+
+pub(crate) mod migration;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -267,7 +267,7 @@ mod tests {
             "{shown}"
         );
         assert!(shown.contains("server/github"), "{shown}");
-        let list: SecretList = serde_json::from_value(json!({ "items": [] })).unwrap();
+        let list: SecretList = serde_json::from_value(json!({ "items": [], "sources": [] })).unwrap();
         assert!(list.describe().starts_with("no secrets"));
     }
 

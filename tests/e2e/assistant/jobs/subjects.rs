@@ -37,16 +37,13 @@ fn reply(request: &Value) -> Step {
         .filter_map(|message| message.get("tool_calls"))
         .map(Value::to_string)
         .collect();
-    let is_search = |calls: &String| calls.contains("find_tools") || calls.contains("describe_tools");
+    let is_search = |calls: &String| calls.contains("find_tools");
     if !replies.iter().all(is_search) {
         Step::Says("Here it is.")
     } else if has_schema(request, tool) {
         calls(tool, serde_json::from_str(arguments).unwrap())
     } else if !replies.is_empty() {
         Step::Says("I have found no tool.")
-    } else if is_declared(request, "describe_tools") {
-        // Release 0.5.
-        calls("describe_tools", json!({ "names": [tool] }))
     } else {
         calls("find_tools", json!({ "query": query }))
     }
@@ -102,7 +99,6 @@ async fn count_uncached_tokens(options: NodeOptions) -> Option<usize> {
     let script = Script::start(200_000, 0).await;
     let node = options.start().await;
     office::add_servers(&node).await?;
-    // Release 0.5 fills its index in the background.
     node.wait_tools("shipping").await;
     script.connect_hosted_model(&node).await;
     let requests = chat_on_all_subjects(&node, &script).await.concat();

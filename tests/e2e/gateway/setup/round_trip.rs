@@ -80,7 +80,8 @@ async fn derived_settings(node: &Node) -> Vec<Value> {
     for server in servers["items"].as_array().unwrap() {
         let path = format!("/api/v1/servers/{}", server["name"].as_str().unwrap());
         let operation = &node.api.get(&path).await.ok()["operation"];
-        let data_path = &operation["data_path"];
+        // Without a name, it only waits for a secret that the new cluster lacks.
+        let data_path = Some(&operation["data_path"]).filter(|path| path["named_by"].is_string());
         let marks = [
             "has_agent_defaults",
             "sharing_chosen",
@@ -90,9 +91,8 @@ async fn derived_settings(node: &Node) -> Vec<Value> {
         settings.push(json!({
             "name": server["name"],
             "marks": marks.map(|field| &operation[field]),
-            "names_path": data_path["named_by"].is_string(),
-            "has_node": data_path["node"].is_string(),
-            "binds_in_sandbox": data_path["binds_in_sandbox"],
+            "has_node": data_path.map(|path| path["node"].is_string()),
+            "binds_in_sandbox": data_path.map(|path| path["binds_in_sandbox"] == true),
         }));
     }
     settings

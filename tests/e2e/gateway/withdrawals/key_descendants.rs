@@ -165,8 +165,12 @@ async fn the_settings_suspend_the_keys_and_clients_that_users_have_created() {
         }
         assert_eq!(calls, [true, false, has_client], "{user_clients}");
     }
-    let doctor = node.cli(&["doctor"]).await.stdout;
-    assert!(doctor.contains("own: edge.user_keys"), "{doctor}");
+    let keys = node.api.get("/api/v1/keys").await.ok();
+    let mut keys = keys["items"].as_array().unwrap().iter();
+    assert_eq!(
+        keys.find(|key| key["name"] == "own").unwrap()["is_suspended"],
+        true
+    );
     let who = node.api.get("/api/v1/access/callers?server=shop").await.text;
     assert!(who.contains("\"given\"") && !who.contains("\"own\""), "{who}");
 }

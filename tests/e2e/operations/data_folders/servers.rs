@@ -6,6 +6,23 @@ use troupe_tests::{Node, NodeOptions, eventually, parts};
 
 use super::{SOON, unpack};
 
+/// What a data folder's `expected.json` would say after the migration, beside the defaults.
+pub fn expect_after_migration(release: &str, mut expected: Value) -> Value {
+    match release {
+        // As the same server in the later archives.
+        "0.4.0" => {
+            let mut reads = expected["reads"].as_array_mut().expect("a list").iter_mut();
+            let tied = reads.find(|read| read["path"] == "/api/v1/servers/tied");
+            tied.expect("its placement")["expect"]["placement"]["bound_by"] =
+                "its variable HOME names a file or folder of that node".into();
+        }
+        // A user has a session there.
+        "0.5.0" => expected["servers"]["gauge"]["operation"]["sharing"] = "per_principal".into(),
+        _ => {}
+    }
+    expected
+}
+
 /// Checks that a server has the options that were stored, and today's defaults.
 pub fn assert_migrated(name: &str, shown: &Value, stored: &Value) {
     let mut expected = stored.clone();

@@ -49,11 +49,11 @@ async fn the_timeout_of_a_new_server_holds_for_mcp_clients() {
 }
 
 #[tokio::test]
-async fn without_the_defaults_for_agents_an_mcp_client_waits_one_minute() {
+async fn through_a_virtual_server_an_mcp_client_waits_ten_minutes() {
     let bed = Bed::with(&[]).await;
     let items = json!([{ "server": "strict", "name": "strict", "fixed": { "needed": 1 } }]);
     bed.put_desk(items).await.unwrap();
     tokio::time::pause();
     let minutes = minutes_until_timeout(&bed, desk(), Era::Modern, json!({ "name": "strict" })).await;
-    assert_eq!(minutes, 1);
+    assert_eq!(minutes, 10);
 }

@@ -4,9 +4,9 @@ use troupe_outbound::ConnectOptions;
 use troupe_protocol::server::Sharing;
 use troupe_protocol::time::Timestamp;
 
+use super::{RegistryChange, request_restart, updated};
 use crate::placement;
 use crate::record::ServerRecord;
-use crate::state::{RegistryChange, request_restart, updated};
 
 /// An empty change for a server that has today's defaults.
 pub(crate) fn migrate(stored: &ServerRecord, has_sessions_of_people: bool, now: Timestamp) -> RegistryChange {
