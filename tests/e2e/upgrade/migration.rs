@@ -3,6 +3,8 @@
 use std::path::Path;
 
 use serde_json::{Value, json};
+use troupe_protocol::cluster::{Address, EntityKind};
+use troupe_protocol::id::NodeId;
 use troupe_tests::api::Api;
 use troupe_tests::cluster::notes;
 use troupe_tests::cluster::servers::first_answer;
@@ -52,6 +54,41 @@ async fn operation(api: &Api, server: &str) -> Value {
     api.get(&format!("/api/v1/servers/{server}")).await.ok()["operation"].take()
 }
 
+/// Leaves each person's home where format 3 has it: on the node of the person's hash. The first node keeps an outdated one of
+/// every second person, as after a failover.
+async fn scatter_homes(cluster: &Cluster, server: &str) {
+    let api = &cluster.nodes[0].api;
+    let anywhere = json!({ "on": "" });
+    api.patch(&format!("/api/v1/servers/{server}"), &anywhere)
+        .await
+        .ok();
+    let mut members: Vec<NodeId> = Vec::new();
+    for node in 0..3 {
+        let id = cluster.status(node).await["node_id"].take();
+        members.push(serde_json::from_value(id).expect("the ID of the node"));
+    }
+    let homes_on = |node: usize| cluster.nodes[node].data().join(format!("servers/{server}/homes"));
+    let homes: Vec<_> = std::fs::read_dir(homes_on(0)).expect("homes").flatten().collect();
+    let mut moved = 0;
+    for home in homes {
+        let name = home.file_name().into_string().expect("UTF-8");
+        let (_, person) = name.split_once('-').expect("the name of a home");
+        let owner = Address::new(EntityKind::Upstream, format!("{server}/{person}")).owner_among(&members);
+        let node = members.iter().position(|member| Some(*member) == owner);
+        let Some(node) = node.filter(|node| *node != 0 && person != "shared") else {
+            continue;
+        };
+        std::fs::create_dir_all(homes_on(node)).expect("a folder");
+        std::fs::rename(home.path(), homes_on(node).join(&name)).expect("the home moves");
+        if moved % 2 == 0 {
+            std::fs::create_dir_all(home.path().join("home")).expect("a folder");
+            std::fs::write(home.path().join("home/note"), "outdated").expect("a note");
+        }
+        moved += 1;
+    }
+    assert!(moved > 0);
+}
+
 #[tokio::test]
 #[ignore = "needs the released program: make test-upgrade"]
 async fn servers_of_0_3_change_with_the_last_node_and_keep_their_files() {
@@ -69,6 +106,8 @@ async fn servers_of_0_3_change_with_the_last_node_and_keep_their_files() {
                 "--sandbox",
                 "--sharing",
                 "per_principal",
+                "--on",
+                "node-0",
                 "--",
                 notes::PROGRAM,
                 "of-each",
@@ -92,11 +131,7 @@ async fn servers_of_0_3_change_with_the_last_node_and_keep_their_files() {
                 first_answer(&person, "napper", "write", &json!({ "text": name })).await;
                 people.push((person, name));
             }
-            let has_homes = cluster
-                .nodes
-                .iter()
-                .map(|node| node.data().join("servers/napper/homes").exists());
-            assert!(has_homes.filter(|has_homes| *has_homes).count() > 1);
+            scatter_homes(cluster, "napper").await;
             first_answer(&api, "ledger", "write", &json!({ "text": "of all" })).await;
             let home = cluster.node_of("ledger").await;
             let before = operation(&api, "ledger").await;
@@ -111,9 +146,6 @@ async fn servers_of_0_3_change_with_the_last_node_and_keep_their_files() {
                 findings.contains("tides: all users share one session"),
                 "{findings}"
             );
-            for (person, note) in &people {
-                assert_eq!(&first_answer(person, "napper", "read", &json!({})).await, note);
-            }
 
             replace_program(cluster, 2, None).await;
             cluster.nodes[0].wait_migrated().await;

@@ -2,6 +2,7 @@
 //! the loop never ends.
 //!
 //! A command is migrated by its home node. That node has the files that the command names, and they bind it there afterwards.
+//! The leader migrates the servers that have no such node.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -63,19 +64,26 @@ fn is_due(context: &PlacementContext) -> bool {
 async fn migrate(context: &PlacementContext, entry: &ServerEntry) -> Result<(), PlacementError> {
     let membership = context.cluster.membership();
     let needs = context.needs_of(entry).filter(|needs| !needs.is_stateless);
-    let home = needs.as_ref().and_then(|needs| context.placement_of(needs));
-    match (&needs, home.map(|placement| placement.home)) {
-        (Some(needs), Some(home)) if home == context.own && is_ready(needs, &membership) => {
+    let placement = needs.as_ref().and_then(|needs| context.placement_of(needs));
+    let home = placement.as_ref().map_or(context.own, |placement| placement.home);
+    let is_task_of_leader = match (&needs, &placement) {
+        (None, _) => true,
+        // No node may match, and then the server gets no placement.
+        (Some(needs), None) => needs.on.is_some(),
+        // It waits for a node that was removed, or that belongs to the cluster of a backup.
+        (Some(_), Some(placement)) => placement.stays.is_some() && !membership.members.contains_key(&home),
+    };
+    let is_at_home = placement.is_some() && home == context.own;
+    match &needs {
+        Some(needs) if is_at_home && is_ready(needs, &membership) => {
             prepare_files(context, needs, &membership).await?;
         }
-        // No node may match, and then the server gets no placement.
-        (Some(needs), None) if needs.on.is_some() && context.cluster.leads() => {}
-        (None, _) if context.cluster.leads() => {}
+        _ if is_task_of_leader && context.cluster.leads() => {}
         _ => return Ok(()),
     }
     let name = &entry.name;
     let has_sessions = context.upstreams.has_sessions_of_people(name);
-    let migrated = context.registry.migrate(name, has_sessions).await?;
+    let migrated = context.registry.migrate(name, home, has_sessions).await?;
     let was_spread = needs.is_some_and(|needs| needs.spreads_people()) && membership.members.len() > 1;
     let node = context.cluster.name_of(context.own);
     let (severity, text) = if migrated.operation.sharing != entry.operation.sharing {

@@ -75,6 +75,7 @@ pub enum RegistryMessage {
     /// Give a server today's defaults.
     Migrate {
         name: ServerName,
+        home: NodeId,
         has_sessions_of_people: bool,
         reply: RegistryReply<Arc<ServerEntry>>,
     },
@@ -275,18 +276,20 @@ impl RegistryHandle {
     }
 
     /// Gives a server that [awaits it](troupe_protocol::server::Operation::awaits_migration) today's defaults. The paths
-    /// that it names then bind it to this node.
+    /// that it names then bind it to `home`.
     ///
     /// # Errors
     /// When there is no such server, or the change cannot be stored.
     pub async fn migrate(
         &self,
         name: &ServerName,
+        home: NodeId,
         has_sessions_of_people: bool,
     ) -> Result<Arc<ServerEntry>, RegistryError> {
         let name = name.clone();
         let message = |reply| RegistryMessage::Migrate {
             name,
+            home,
             has_sessions_of_people,
             reply,
         };

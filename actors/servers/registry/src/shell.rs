@@ -103,9 +103,10 @@ impl Actor for RegistryActor {
             RegistryMessage::Restart { name, reply } => reply.send(self.restart(&name).await),
             RegistryMessage::Migrate {
                 name,
+                home,
                 has_sessions_of_people,
                 reply,
-            } => reply.send(self.migrate(&name, has_sessions_of_people).await),
+            } => reply.send(self.migrate(&name, home, has_sessions_of_people).await),
             RegistryMessage::Publish {
                 name,
                 manifest,
@@ -243,9 +244,10 @@ impl RegistryActor {
     async fn migrate(
         &mut self,
         name: &ServerName,
+        home: NodeId,
         has_sessions_of_people: bool,
     ) -> Result<Arc<ServerEntry>, RegistryError> {
-        self.change(None, |state| {
+        self.change_for(home, None, |state| {
             let change = migration::migrate(state.get(name)?, has_sessions_of_people, clock::now());
             let secrets = Vec::new();
             Ok(PlannedChange { change, secrets })
@@ -294,6 +296,16 @@ impl RegistryActor {
     async fn change(
         &mut self,
         document: Option<(ServerName, String)>,
+        decide: impl FnMut(&RegistryState) -> Result<PlannedChange, RegistryError>,
+    ) -> Result<(), RegistryError> {
+        self.change_for(self.node, document, decide).await
+    }
+
+    /// As [`Self::change`], with the node on which new paths are meant.
+    async fn change_for(
+        &mut self,
+        node: NodeId,
+        document: Option<(ServerName, String)>,
         mut decide: impl FnMut(&RegistryState) -> Result<PlannedChange, RegistryError>,
     ) -> Result<(), RegistryError> {
         // A refusal must hold for all acknowledged changes, and not only for those that this node has applied.
@@ -310,7 +322,7 @@ impl RegistryActor {
                 decided => decided?,
             };
             server_data::check_new_secrets(&change.puts, &secrets)?;
-            self.record_data_paths(&mut change, &secrets);
+            self.record_data_paths(node, &mut change, &secrets);
             let guards = match &document {
                 Some((name, text)) => {
                     let storage = self.documents.put(name, text).await;
@@ -350,7 +362,7 @@ impl RegistryActor {
             if is_dry_run {
                 return Ok(plan.report);
             }
-            self.record_data_paths(&mut plan.change, &plan.secrets);
+            self.record_data_paths(self.node, &mut plan.change, &plan.secrets);
             let parts = self.sealed_parts(&plan.change, plan.secrets, None).await?;
             let outcome = self.write(parts).await;
             let mut told = self
@@ -378,9 +390,14 @@ impl RegistryActor {
         Ok(report)
     }
 
-    fn record_data_paths(&self, change: &mut RegistryChange, new_secrets: &[(SecretName, ClearText)]) {
+    fn record_data_paths(
+        &self,
+        node: NodeId,
+        change: &mut RegistryChange,
+        new_secrets: &[(SecretName, ClearText)],
+    ) {
         let paths = DataPaths {
-            node: self.node,
+            node,
             sealer: &*self.sealer,
             new_secrets,
         };

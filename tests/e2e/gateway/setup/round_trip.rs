@@ -80,8 +80,9 @@ async fn derived_settings(node: &Node) -> Vec<Value> {
     for server in servers["items"].as_array().unwrap() {
         let path = format!("/api/v1/servers/{}", server["name"].as_str().unwrap());
         let operation = &node.api.get(&path).await.ok()["operation"];
-        // Without a name, it only waits for a secret that the new cluster lacks.
-        let data_path = Some(&operation["data_path"]).filter(|path| path["named_by"].is_string());
+        // A secret may name the path, and the new cluster lacks it.
+        let has_secrets = operation["transport"].to_string().contains("${secret:");
+        let data_path = operation.get("data_path").filter(|_| !has_secrets);
         let marks = [
             "has_agent_defaults",
             "sharing_chosen",
