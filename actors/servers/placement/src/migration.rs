@@ -105,7 +105,8 @@ async fn migrate(context: &PlacementContext, entry: &ServerEntry) -> Result<(), 
         );
         (Severity::Warning, text)
     } else {
-        return Ok(());
+        let text = format!("{name} now has the defaults of a new server. The changelog of 0.7 lists them.");
+        (Severity::Info, text)
     };
     context.announce(name, severity, text).await;
     Ok(())
