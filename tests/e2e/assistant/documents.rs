@@ -330,6 +330,26 @@ async fn command_line_says_how_a_file_was_read_and_why_it_is_too_large() {
         "{synced:?}"
     );
 
+    // A changed file keeps the encoding that was named for it.
+    let dos = write("old/dos.txt", b"Geb\x81hr: 12 Euro.");
+    let sync = ["document", "sync", folder.to_str().unwrap(), "-c", "old"];
+    node.cli(&sync).await.ok();
+    let named = [
+        "document",
+        "add",
+        &dos,
+        "-c",
+        "old",
+        "--encoding",
+        "cp850",
+        "--replace",
+    ];
+    node.cli(&named).await.ok();
+    write("old/dos.txt", b"Geb\x81hr: 13 Euro.");
+    node.cli(&sync).await.ok();
+    let text = shown("dos.txt").await;
+    assert!(text.contains("Gebühr: 13 Euro."), "{text}");
+
     let open = write("open.csv", b"item,sum\n\"rope,1\nsail,2\n");
     let refused = node.cli(&["document", "add", &open]).await;
     assert!(
@@ -339,6 +359,7 @@ async fn command_line_says_how_a_file_was_read_and_why_it_is_too_large() {
                 .contains("line 2 has a quotation mark that is not closed"),
         "{refused:?}"
     );
+    assert!(refused.stderr.contains("Close or remove the mark"), "{refused:?}");
     let joined = write("joined.csv", b"item,sum\n\"rope,1\npipe 5\",2\n");
     let added = node.cli(&["document", "add", &joined]).await;
     assert!(

@@ -222,7 +222,7 @@ impl FirstKey {
 }
 
 /// A passphrase as it is given, and with its byte order mark removed or added. A stored key may be derived
-/// from a file with a mark, which nobody sees or types.
+/// from a file with a mark, which is invisible.
 pub(super) fn passphrase_spellings(passphrase: &SecretString) -> [SecretString; 2] {
     let given = passphrase.expose_secret();
     let other = match given.strip_prefix(BYTE_ORDER_MARK) {

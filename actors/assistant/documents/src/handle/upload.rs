@@ -67,7 +67,7 @@ impl DocumentWriter<'_> {
     #[boxed_future]
     pub async fn add(&self, new: NewDocument, principal: &Principal) -> Result<Document, DocumentError> {
         let name = file_name(&new.name)?;
-        let media_type = media_type_of(&name, &new)?;
+        let mut media_type = media_type_of(&name, &new)?;
         let (version, present) = match &new.path {
             Some(path) => {
                 let (version, present) = self.next_version(path, &new.collection, principal).await?;
@@ -75,6 +75,16 @@ impl DocumentWriter<'_> {
             }
             None => (None, None),
         };
+        let file = troupe_blobs::id_of(&new.file).await;
+        // A sync names no encoding, so a changed file keeps that of its earlier version.
+        let earlier = present.as_ref().filter(|present| present.file != file);
+        if let Some(encoding) = earlier.and_then(DocumentRecord::unguessable_encoding)
+            && media_type.starts_with("text/")
+            && !media_type.contains(CHARSET)
+            && std::str::from_utf8(&new.file).is_err()
+        {
+            media_type = format!("{media_type}{CHARSET}{encoding}");
+        }
         let now = clock::precise();
         let mut record = DocumentRecord {
             id: DocumentId::from_ulid(Ulid::generate()),
@@ -84,7 +94,7 @@ impl DocumentWriter<'_> {
             collection: new.collection,
             giver: Uploader::of(principal),
             created_at: now.into(),
-            file: troupe_blobs::id_of(&new.file).await,
+            file,
             stage: ProcessingStage::Reading { progress: 0.0 },
             passing_until: new.is_passing.then(|| (now + PASSING_FOR).into()),
             conversations: Vec::new(),

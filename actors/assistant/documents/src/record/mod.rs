@@ -281,6 +281,14 @@ impl DocumentRecord {
         self.charset().or_else(|| self.derived()?.encoding.as_deref())
     }
 
+    /// The encoding, unless it is Unicode or a guess could find it again: a named one, or one that format 6 has stored.
+    pub fn unguessable_encoding(&self) -> Option<&str> {
+        let is_never_guessed =
+            |name: &str| name.starts_with("IBM") || ["macintosh", "ISO-8859-15"].contains(&name);
+        let encoding = self.encoding().filter(|name| !is_unicode(name));
+        encoding.filter(|name| self.charset().is_some() || is_never_guessed(name))
+    }
+
     /// The encoding unless it is Unicode, what was not read, and what is wrong with the file.
     pub fn notes(&self) -> Vec<String> {
         let Some(derived) = self.derived() else {
@@ -288,7 +296,9 @@ impl DocumentRecord {
         };
         let advice = match self.charset() {
             Some(_) => "",
-            None => " If letters are wrong, save the file as UTF-8 or name its encoding, and add it again.",
+            None => {
+                " If letters are wrong, save the file as UTF-8, or name its encoding: `troupe document add FILE --encoding NAME`."
+            }
         };
         let encoding = derived.encoding.iter().filter(|name| !is_unicode(name));
         let encoding = encoding.map(|name| format!("Read as {name}.{advice}"));

@@ -36,7 +36,9 @@ pub fn read(text: &str, sink: &mut Sink<'_>) -> Result<(), ReadError> {
         }
     }
     sink(Part::Text(rows.finish()))?;
-    records.remark.map_or(Ok(()), |remark| sink(Part::Remark(remark)))
+    records
+        .remark()
+        .map_or(Ok(()), |remark| sink(Part::Remark(remark)))
 }
 
 /// The values as Markdown tables, and the remarks about them.
@@ -147,7 +149,7 @@ mod tests {
         while let Some(cells) = records.next()? {
             rows.push(cells.join("|"));
         }
-        Ok((rows.split_off(1), records.remark.unwrap_or_default()))
+        Ok((rows.split_off(1), records.remark().unwrap_or_default()))
     }
 
     #[test]
@@ -174,6 +176,13 @@ mod tests {
         let (rows, remark) = rows("y,x,9\n\na,\"big,1\nb,c,2\nd,5\",3\ne,\"one\n\ntwo\",4").unwrap();
         assert_eq!(rows, ["y|x|9", "", "a|big,1\nb,c,2\nd,5|3", "e|one\n\ntwo|4"]);
         assert!(remark.contains("in column 2, from line 4 to line 6."), "{remark}");
+    }
+
+    #[test]
+    fn a_cell_of_several_lines_hides_no_joined_rows() {
+        let (_, remark) = rows("\"a\nx\",Kiel,1\n\"b,Riga,10\nc,Kiel,100\nd\",Riga,1000").unwrap();
+        let joined = "Of 2 such cells, the one most like rows is in column 1, from line 4 to line 6.";
+        assert!(remark.contains(joined), "{remark}");
     }
 
     #[test]

@@ -4,6 +4,8 @@
 //! its cell, and their amounts out of every sum. The parser of the `csv` crate reports no such fault. It is
 //! called cell by cell, which shows how each was written.
 
+use std::fmt;
+
 use csv_core::{ReadFieldResult, Reader, ReaderBuilder};
 
 use crate::ReadError;
@@ -16,8 +18,29 @@ pub struct Records<'a> {
     pub separator: char,
     /// The number of the line with which `rest` begins.
     line: usize,
-    /// A sentence about the first cell that spans lines. Two stray marks look the same.
-    pub remark: Option<String>,
+    first_spanning: Option<SpanningCell>,
+    /// The cell that spans lines and has the most separators. Two stray marks make such a cell of rows.
+    most_like_rows: Option<SpanningCell>,
+    spanning_count: usize,
+}
+
+/// A cell with several lines.
+#[derive(Clone, Copy, PartialEq)]
+struct SpanningCell {
+    column: usize,
+    first_line: usize,
+    last_line: usize,
+    separators: usize,
+}
+
+impl fmt::Display for SpanningCell {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "in column {}, from line {} to line {}",
+            self.column, self.first_line, self.last_line
+        )
+    }
 }
 
 struct Cell<'a> {
@@ -36,7 +59,9 @@ impl<'a> Records<'a> {
             rest: text,
             separator,
             line: first_line,
-            remark: None,
+            first_spanning: None,
+            most_like_rows: None,
+            spanning_count: 0,
         }
     }
 
@@ -60,13 +85,13 @@ impl<'a> Records<'a> {
                 )));
             }
             self.line += cell.value.matches('\n').count();
-            if self.line > line && self.remark.is_none() {
-                let column = cells.len() + 1;
-                let last_line = self.line;
-                self.remark = Some(format!(
-                    "The first cell that spans lines is in column {column}, from line {line} to line {last_line}. If these \
-                     lines are rows, remove its quotation marks."
-                ));
+            if self.line > line {
+                self.note_spanning(SpanningCell {
+                    column: cells.len() + 1,
+                    first_line: line,
+                    last_line: self.line,
+                    separators: cell.value.matches(self.separator).count(),
+                });
             }
             cells.push(cell.value);
             if cell.ends_record {
@@ -74,6 +99,31 @@ impl<'a> Records<'a> {
                 return Ok(Some(cells));
             }
         }
+    }
+
+    fn note_spanning(&mut self, cell: SpanningCell) {
+        self.spanning_count += 1;
+        self.first_spanning.get_or_insert(cell);
+        if self
+            .most_like_rows
+            .is_none_or(|most| most.separators < cell.separators)
+        {
+            self.most_like_rows = Some(cell);
+        }
+    }
+
+    /// Names the cells so far that span lines, because two stray marks look the same.
+    pub fn remark(&self) -> Option<String> {
+        let first = self.first_spanning?;
+        let count = self.spanning_count;
+        let others = match self.most_like_rows.filter(|most| *most != first) {
+            Some(most) => format!(" Of {count} such cells, the one most like rows is {most}."),
+            None if count > 1 => format!(" The file has {count} such cells."),
+            None => String::new(),
+        };
+        Some(format!(
+            "The first cell that spans lines is {first}.{others} If such lines are rows, remove the cell's quotation marks."
+        ))
     }
 
     /// How many cells each line has if it stands for itself.

@@ -117,6 +117,12 @@ pub(super) async fn run(client: &Client, args: &AddArgs, output: Output) -> Resu
     added
         .iter()
         .for_each(|document| upload::print_notes(document, output));
+    // The table has room only for the beginning of a reason.
+    for document in &added {
+        if let Some(problem) = &document.problem {
+            output.note(&format!("cannot read {} ({})", document.name, problem.detail));
+        }
+    }
     for (file, error) in failures {
         output.note(&format!("cannot add {} ({error})", file.display()));
     }
