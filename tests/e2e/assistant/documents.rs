@@ -298,6 +298,12 @@ async fn command_line_says_how_a_file_was_read_and_why_it_is_too_large() {
         "{added:?}"
     );
     assert!(shown("fee.txt").await.contains("Gebühr"));
+    let early = write("early.txt", b"Die Geb\xfchr ist f\xe4llig.");
+    let unread = node.cli(&["document", "add", &early, "--no-wait"]).await;
+    assert!(
+        unread.stderr.contains("early.txt: Read as windows-1252"),
+        "{unread:?}"
+    );
     // The document stays the same one, and keeps the named encoding.
     node.cli(&["document", "add", &fee, "--encoding", "cp1251"])
         .await

@@ -139,6 +139,17 @@ fn announce(pages: usize, noun: &str, sink: &mut Sink<'_>) -> Result<(), ReadErr
     }
 }
 
+/// The encoding in which a file will be read, if the whole file is one text. `charset` is the encoding that was named for it.
+pub fn encoding_of(kind: Kind, charset: Option<&str>, file: &[u8]) -> Option<&'static str> {
+    let is_markup = kind == Kind::Html || (kind == Kind::Xlsx && workbook::is_xml(file));
+    let named = match kind {
+        Kind::Markdown | Kind::Text | Kind::Csv => charset,
+        _ if is_markup => charset.or_else(|| charset::of_page(file)),
+        _ => return None,
+    };
+    Some(charset::encoding_of(file, named).name())
+}
+
 fn read_within(
     kind: Kind,
     charset: Option<&str>,

@@ -12,7 +12,7 @@ use troupe_protocol::media_type::essence;
 use troupe_protocol::text::{is_direction_mark, shortened};
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
-use troupe_runtime::{Deadline, boxed_future};
+use troupe_runtime::{Deadline, blocking, boxed_future};
 use troupe_store::BlobId;
 use troupe_store::replicated::WRITE_TIMEOUT;
 use ulid::Ulid;
@@ -25,7 +25,7 @@ use crate::error::{DocumentError, NameFault};
 use crate::record::{
     CHARSET, CollectionRecord, CollectionRight, DocumentRecord, PathVersion, ProcessingStage, Uploader,
 };
-use troupe_reading::{Kind, charset_of, encoding_named};
+use troupe_reading::{Kind, charset_of, encoding_named, encoding_of};
 
 /// How long the attachment of a question stays after the last question.
 const PASSING_FOR: Duration = Duration::from_hours(24);
@@ -123,7 +123,8 @@ impl DocumentWriter<'_> {
                 record.media_type.contains(CHARSET) && same.media_type != record.media_type;
             if !has_failed && !has_other_encoding {
                 let entry = self.documents.view().documents.get(&same.id).cloned();
-                return Ok(same.shown(entry.is_some_and(|entry| entry.segment.is_some())));
+                let is_loaded = entry.is_some_and(|entry| entry.segment.is_some());
+                return Ok(answer_for(&same, is_loaded, new.file).await);
             }
             // A restored backup may have lacked the file.
             self.documents
@@ -133,7 +134,7 @@ impl DocumentWriter<'_> {
                 .keep_as(&record.file, new.file.clone())
                 .await?;
             if let Some(renewed) = self.start_over(&same, &record.media_type).await? {
-                return Ok(renewed);
+                return Ok(answer_for(&renewed, false, new.file).await);
             }
         }
         self.store(record, new.file, principal).await
@@ -284,11 +285,11 @@ impl DocumentWriter<'_> {
         let files = &self.documents.shared.tools.files;
         // Another document with this file may be removed meanwhile.
         let _pinned = files.blobs.pin(std::slice::from_ref(&record.file));
-        files.keep_as(&record.file, file).await?;
+        files.keep_as(&record.file, file.clone()).await?;
         let admit = |new: &mut DocumentRecord, known: &CollectionRecord| self.admit(new, known, principal);
         let stored = self.documents.shared.tools.trees.add(&record, admit).await?;
         self.documents.shared.refresh_view()?;
-        Ok(stored.shown(false))
+        Ok(answer_for(&stored, false, file).await)
     }
 
     /// Counts a new document against the limits for as long as the result is held. Other nodes see it only once it is stored.
@@ -334,7 +335,7 @@ impl DocumentWriter<'_> {
         self,
         known: &DocumentRecord,
         media_type: &str,
-    ) -> Result<Option<Document>, DocumentError> {
+    ) -> Result<Option<DocumentRecord>, DocumentError> {
         if !self
             .documents
             .shared
@@ -346,12 +347,11 @@ impl DocumentWriter<'_> {
             return Ok(None);
         }
         self.documents.shared.refresh_view()?;
-        let renewed = DocumentRecord {
+        Ok(Some(DocumentRecord {
             media_type: media_type.to_owned(),
             stage: ProcessingStage::Reading { progress: 0.0 },
             ..known.clone()
-        };
-        Ok(Some(renewed.shown(false)))
+        }))
     }
 
     /// Extends the time of an attachment, or makes it permanent. Returns whether the document still exists.
@@ -371,6 +371,22 @@ impl DocumentWriter<'_> {
         }
         Ok(is_there)
     }
+}
+
+/// The document for the answer to its upload. A caller may never ask again, so it names the encoding before the file is read.
+async fn answer_for(record: &DocumentRecord, is_loaded: bool, file: Bytes) -> Document {
+    let mut document = record.shown(is_loaded);
+    if record.derived().is_none() {
+        let kind = record.kind();
+        let charset = record.charset().map(str::to_owned);
+        let found = blocking(move || encoding_of(kind, charset.as_deref(), &file)).await;
+        let encoding = found.ok().flatten();
+        document
+            .notes
+            .extend(encoding.and_then(|name| record.note_on(name)));
+        document.encoding = encoding.map(str::to_owned);
+    }
+    document
 }
 
 /// The media type of a file, with the encoding if it is a text and the upload names one.

@@ -294,15 +294,19 @@ impl DocumentRecord {
         let Some(derived) = self.derived() else {
             return Vec::new();
         };
+        let encoding = derived.encoding.iter().filter_map(|name| self.note_on(name));
+        encoding.chain(derived.notes.iter().cloned()).collect()
+    }
+
+    /// The note that names the encoding of the file, unless that is Unicode.
+    pub fn note_on(&self, encoding: &str) -> Option<String> {
         let advice = match self.charset() {
             Some(_) => "",
             None => {
                 " If letters are wrong, save the file as UTF-8, or name its encoding: `troupe document add FILE --encoding NAME`."
             }
         };
-        let encoding = derived.encoding.iter().filter(|name| !is_unicode(name));
-        let encoding = encoding.map(|name| format!("Read as {name}.{advice}"));
-        encoding.chain(derived.notes.iter().cloned()).collect()
+        (!is_unicode(encoding)).then(|| format!("Read as {encoding}.{advice}"))
     }
 
     /// The text and index, once the document is ready.

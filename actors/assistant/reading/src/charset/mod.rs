@@ -83,7 +83,7 @@ fn text_in(encoding: Encoding, file: &[u8]) -> String {
     }
 }
 
-fn encoding_of(file: &[u8], named: Option<&str>) -> Encoding {
+pub fn encoding_of(file: &[u8], named: Option<&str>) -> Encoding {
     let marked = encoding_rs::Encoding::for_bom(file).map(|(encoding, _)| Encoding::Web(encoding));
     let known = marked.or_else(|| Encoding::named(named?));
     known.unwrap_or_else(|| Encoding::Web(guess_encoding(file)))

@@ -43,7 +43,7 @@ impl fmt::Display for SpanningCell {
     }
 }
 
-struct Cell<'a> {
+struct ParsedCell<'a> {
     value: String,
     /// With its quotation marks, and the separator or line end behind it.
     written: &'a str,
@@ -141,7 +141,7 @@ impl<'a> Records<'a> {
         lines.iter().map(width).collect()
     }
 
-    fn read_cell(&mut self) -> Cell<'a> {
+    fn read_cell(&mut self) -> ParsedCell<'a> {
         // People write `a, "b, c"`, but the parser takes a mark behind a space for text.
         let unpadded = self.rest.trim_start_matches(' ');
         if self.separator != ' ' && unpadded.starts_with('"') {
@@ -162,7 +162,7 @@ impl<'a> Records<'a> {
         };
         let (written, rest) = self.rest.split_at(end);
         self.rest = rest;
-        Cell {
+        ParsedCell {
             value: String::from_utf8_lossy(&value).into_owned(),
             written,
             ends_record,

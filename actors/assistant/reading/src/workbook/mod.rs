@@ -40,6 +40,11 @@ pub fn read(file: Vec<u8>, charset: Option<&str>, sink: &mut Sink<'_>) -> Result
     }
 }
 
+/// Whether the workbook is neither a ZIP archive nor a compound file.
+pub fn is_xml(file: &[u8]) -> bool {
+    !matches!(file, [b'P', b'K', ..] | [0xD0, 0xCF, ..])
+}
+
 /// Announces the sheets as pages.
 fn begin(sheets: usize, sink: &mut Sink<'_>) -> Result<(), ReadError> {
     match sheets {
