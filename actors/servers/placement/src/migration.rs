@@ -133,6 +133,10 @@ async fn prepare_files(
     let others = others.filter(|node| *node != context.own).collect();
     match record_for_migration(needs, before.as_ref(), context.own, others) {
         Some(after) if Some(&after) != before.as_ref() => {
+            if after.claims > before.as_ref().map_or(0, |before| before.claims) {
+                // A claim without its folder would count as a loss, also for a server that has never run.
+                std::fs::create_dir_all(context.folders(&needs.name)?.homes())?;
+            }
             context
                 .write_files(&needs.key(), before.as_ref(), &after, None)
                 .await
