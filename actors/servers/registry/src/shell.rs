@@ -1,5 +1,8 @@
 //! The registry's actor: performs what [`super::state`] decides.
 
+mod importing;
+mod registration;
+
 use std::sync::Arc;
 
 use secrecy::SecretString;
@@ -9,31 +12,27 @@ use troupe_protocol::access::SecretName;
 use troupe_protocol::capacity::Capacity;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::NodeId;
-use troupe_protocol::server::{
-    ClearText, ImportReport, ImportSource, NewServer, Operation, ServerEntry, ServerName, ServerPatch,
-    Transport,
-};
-use troupe_runtime::blocking;
+use troupe_protocol::server::{ClearText, NewServer, ServerEntry, ServerName, ServerPatch, Transport};
 use troupe_runtime::clock;
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, System};
 use troupe_store::replicated::nudge;
 use troupe_store::{RecordBatch, Store, StoreError, WriteError, retry_on_conflict};
 
+pub(super) use self::registration::registration_of;
+use self::registration::{Secrets, split};
 use crate::data_path::DataPaths;
 use crate::dependents::DependentRecords;
-use crate::draft::{self, DraftTransport, ServerDraft, seal};
+use crate::draft::{self, seal};
 use crate::error::RegistryError;
-use crate::import::{self, ImportContext};
 use crate::messages::{
     MAILBOX_MESSAGES_MAX, RegistryContext, RegistryEvent, RegistryHandle, RegistryMessage,
 };
-use crate::options;
 use crate::record::ServerRecord;
 use crate::secrets::SecretSealer;
-use crate::state::{Registration, RegistryChange, RegistryState, migration};
+use crate::state::{RegistryChange, RegistryState, migration};
 use crate::storage::{ChangePart, RegistryStorage, StoredChanges};
 use crate::view::RegistryView;
-use crate::{Installation, install, package_change, package_locks, server_data};
+use crate::{Installation, package_change, server_data};
 
 /// The registry at `node/registry`: how to start it, and its handle.
 ///
@@ -339,57 +338,6 @@ impl RegistryActor {
         written.map_err(|error| RegistryError::store(&error))
     }
 
-    async fn import(
-        &mut self,
-        source: ImportSource,
-        context: ImportContext,
-        owner: &str,
-    ) -> Result<ImportReport, RegistryError> {
-        let is_dry_run = source.dry_run;
-        // Thousands of entries are read: not on a thread that others wait for.
-        let read = blocking(move || import::read(&source, &context)).await;
-        let read = read.map_err(|_| {
-            RegistryError::import("an internal error occurred while the file was read; report this error")
-        })??;
-        let mut earlier = Vec::new();
-        let written = retry_on_conflict!({
-            self.refresh().await?;
-            let mut plan = import::plan(&self.state, read.clone(), owner, clock::now(), &*self.sealer);
-            let store = &self.storage.aside.store;
-            for (name, note) in package_change::record_in(&mut plan.change, &self.state, store) {
-                plan.add_note(&name, note);
-            }
-            if is_dry_run {
-                return Ok(plan.report);
-            }
-            self.record_data_paths(self.node, &mut plan.change, &plan.secrets);
-            let parts = self.sealed_parts(&plan.change, plan.secrets, None).await?;
-            let outcome = self.write(parts).await;
-            let mut told = self
-                .catch_up()
-                .await
-                .map_err(|error| RegistryError::store(&error))?;
-            if matches!(outcome, Err(WriteError::Conflict(_))) {
-                // Servers that were already written are skipped by the next attempt, but count as imported.
-                let is_written =
-                    |record: &&Arc<ServerRecord>| self.state.servers().get(&record.name) == Some(*record);
-                let written = plan.change.puts.iter().filter(is_written);
-                earlier.extend(written.map(|record| record.name.clone()));
-                self.tell(std::mem::take(&mut told));
-            }
-            outcome.map(|()| (plan.report, told))
-        });
-        let (report, told) = written.map_err(|error| RegistryError::store(&error))?;
-        let report = with_earlier(report, earlier);
-        let count = report.imported;
-        self.tell(if count > 0 {
-            vec![RegistryEvent::Imported { count }]
-        } else {
-            told
-        });
-        Ok(report)
-    }
-
     fn record_data_paths(
         &self,
         node: NodeId,
@@ -492,75 +440,6 @@ impl RegistryActor {
             name: name.to_string(),
         })
     }
-}
-
-/// A report that counts what was imported before the import had to be planned again.
-fn with_earlier(report: ImportReport, mut earlier: Vec<ServerName>) -> ImportReport {
-    earlier.retain(|name| !report.names.contains(name));
-    let count = u32::try_from(earlier.len()).unwrap_or(u32::MAX);
-    let mut skipped_names = report.skipped_names;
-    skipped_names.retain(|name| !earlier.contains(name));
-    ImportReport {
-        imported: report.imported + count,
-        skipped: report.skipped.saturating_sub(count),
-        skipped_names,
-        names: earlier.into_iter().chain(report.names).collect(),
-        ..report
-    }
-}
-
-type Secrets = Vec<(SecretName, ClearText)>;
-
-/// Checks a new server. `adapt` can change its values before they are sealed.
-pub(super) fn registration_of(
-    new: NewServer,
-    owner: String,
-    sealer: &dyn SecretSealer,
-    adapt: impl FnOnce(&mut DraftTransport),
-) -> Result<(Registration, Secrets), RegistryError> {
-    let patch = options::of_new(&new);
-    let origin = new.origin.clone();
-    let libraries_as_of = new.libraries_as_of;
-    let mut draft = ServerDraft::from_new(new)?;
-    if let Some(origin) = &origin {
-        install::check_origin(origin, &draft.manifest)?;
-    }
-    if let Some(transport) = &mut draft.transport {
-        adapt(transport);
-    }
-    let (transport, secrets) = split(&draft.name, draft.transport, None)?;
-    seal::check_references(transport.as_ref(), sealer)?;
-    let mut operation = Operation {
-        enabled: draft.enabled,
-        transport,
-        owner,
-        origin,
-        ..Operation::default()
-    };
-    options::apply(&mut operation, &patch)?;
-    if libraries_as_of.is_some() && package_locks::runner_of(&operation).is_none() {
-        let detail = "can be set only for npx or uvx in the sandbox; remove it";
-        return Err(RegistryError::field("libraries_as_of", detail));
-    }
-    operation.libraries.as_of = libraries_as_of;
-    let registration = Registration {
-        name: draft.name,
-        manifest: draft.manifest,
-        operation,
-    };
-    Ok((registration, secrets))
-}
-
-/// Splits the secrets off what a draft says of the transport.
-fn split(
-    name: &ServerName,
-    draft: Option<DraftTransport>,
-    revision: Option<u64>,
-) -> Result<(Option<Transport>, Secrets), RegistryError> {
-    let sealing = draft.map(|draft| seal::seal(name, draft, revision)).transpose()?;
-    Ok(sealing.map_or((None, Vec::new()), |sealing| {
-        (Some(sealing.transport), sealing.secrets)
-    }))
 }
 
 #[cfg(test)]

@@ -7,13 +7,14 @@ use parking_lot::Mutex;
 use secrecy::ExposeSecret;
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::{Code, Coded};
-use troupe_protocol::server::{Audience, ImportFormat, OfficialQuery, ServerQuery};
+use troupe_protocol::server::{Audience, ImportFormat, ImportSource, OfficialQuery, ServerQuery};
 use troupe_runtime::testkit::{self, Crash};
 use troupe_runtime::{Root, SystemConfig};
 use troupe_store::life_cycle::LifeCycle;
 use troupe_store::{ReplicatedTree, replicated};
 
 use super::*;
+use crate::import::ImportContext;
 
 /// Stores values spelt backwards; with `fails`, refuses all.
 #[derive(Default)]

@@ -1,0 +1,64 @@
+//! Checks a new server, and separates its secrets.
+
+use troupe_protocol::access::SecretName;
+use troupe_protocol::server::{ClearText, NewServer, Operation, ServerName, Transport};
+
+use crate::draft::{DraftTransport, ServerDraft, seal};
+use crate::error::RegistryError;
+use crate::secrets::SecretSealer;
+use crate::state::Registration;
+use crate::{install, options, package_locks};
+
+pub(crate) type Secrets = Vec<(SecretName, ClearText)>;
+
+/// Checks a new server. `adapt` can change its values before they are sealed.
+pub(crate) fn registration_of(
+    new: NewServer,
+    owner: String,
+    sealer: &dyn SecretSealer,
+    adapt: impl FnOnce(&mut DraftTransport),
+) -> Result<(Registration, Secrets), RegistryError> {
+    let patch = options::of_new(&new);
+    let origin = new.origin.clone();
+    let libraries_as_of = new.libraries_as_of;
+    let mut draft = ServerDraft::from_new(new)?;
+    if let Some(origin) = &origin {
+        install::check_origin(origin, &draft.manifest)?;
+    }
+    if let Some(transport) = &mut draft.transport {
+        adapt(transport);
+    }
+    let (transport, secrets) = split(&draft.name, draft.transport, None)?;
+    seal::check_references(transport.as_ref(), sealer)?;
+    let mut operation = Operation {
+        enabled: draft.enabled,
+        transport,
+        owner,
+        origin,
+        ..Operation::default()
+    };
+    options::apply(&mut operation, &patch)?;
+    if libraries_as_of.is_some() && package_locks::runner_of(&operation).is_none() {
+        let detail = "can be set only for npx or uvx in the sandbox; remove it";
+        return Err(RegistryError::field("libraries_as_of", detail));
+    }
+    operation.libraries.as_of = libraries_as_of;
+    let registration = Registration {
+        name: draft.name,
+        manifest: draft.manifest,
+        operation,
+    };
+    Ok((registration, secrets))
+}
+
+/// Splits the secrets off what a draft says of the transport.
+pub(super) fn split(
+    name: &ServerName,
+    draft: Option<DraftTransport>,
+    revision: Option<u64>,
+) -> Result<(Option<Transport>, Secrets), RegistryError> {
+    let sealing = draft.map(|draft| seal::seal(name, draft, revision)).transpose()?;
+    Ok(sealing.map_or((None, Vec::new()), |sealing| {
+        (Some(sealing.transport), sealing.secrets)
+    }))
+}
