@@ -438,7 +438,7 @@ test("a contractor gets only the wiki until Friday, in one dialog", async () => 
   await act(page, "laptop", "Revoke");
   const revoking = page.getByRole("dialog", { name: "Revoke laptop" });
   await revoking.getByRole("listitem").getByText("second").waitFor();
-  await revoking.getByLabel("Also revoke").check();
+  await revoking.getByText("and end with it").waitFor();
   await revoking.getByRole("textbox").fill("laptop");
   await assertAccessibleInBothThemes(page, "the descendants of a key", "team-descendants");
   await revoking.getByRole("button", { name: "Revoke", exact: true }).click();

@@ -40,6 +40,8 @@ pub(super) struct ClusterContext {
     pub views: RegisteredViews,
     /// Until when keys and rules are trusted, by the clock that runs on during a suspend.
     pub trusted_until_ns: AtomicI64,
+    /// How long they are trusted without a majority.
+    pub isolation_max: OnceLock<Duration>,
     pub cut: RwLock<Option<CutLink>>,
     pub peers_that_cannot_dial: RwLock<BTreeSet<NodeId>>,
     /// How often in a row this node could not dial each peer that asked for it.
@@ -83,6 +85,7 @@ impl ClusterContext {
             before_removal: RwLock::default(),
             views: RegisteredViews::default(),
             trusted_until_ns: AtomicI64::new(i64::MAX),
+            isolation_max: OnceLock::new(),
             cut: RwLock::default(),
             peers_that_cannot_dial: RwLock::default(),
             failed_dials: RwLock::default(),

@@ -209,7 +209,7 @@ pub async fn start(parts: ClusterDependencies) -> Result<StartedCluster, Cluster
         },
         log: log.clone(),
         links: links.clone(),
-        trust: TrustRenewer::restore(handle.clone(), &parts.store, parts.isolation_max).await?,
+        trust: TrustRenewer::new(handle.clone(), &parts.store, parts.isolation_max)?,
         own: own_member(&parts),
         labels: parts.labels.clone(),
         is_founder: entry == JoinRecord::Founded,

@@ -2,7 +2,7 @@
 //!
 //! From time to time the node catches up with the majority and refreshes its views. It then shows every change that was
 //! acknowledged before that round began, and the bound counts from this time. So neither a lease nor a link restores the trust of
-//! a node that lags behind. The time is stored, so that a restart extends nothing.
+//! a node that lags behind. A node starts without trust: it has missed whatever was withdrawn while it was down.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
@@ -22,6 +22,8 @@ use crate::log::{LogCommand, LogError};
 
 const TREE: &str = "cluster_trust";
 const KEY: &str = "caught_up_at";
+/// The end of the trust of a node that has met no majority since its start.
+const NEVER_TRUSTED_NS: i64 = i64::MIN;
 /// Rounds within the bound, so that some may fail.
 const ROUNDS_MIN: u32 = 10;
 const ROUND_INTERVAL_MAX: Duration = Duration::from_secs(60);
@@ -42,18 +44,13 @@ pub(super) struct TrustRenewer {
 }
 
 impl TrustRenewer {
-    /// Continues with the trust that remains from before this start.
-    pub async fn restore(cluster: ClusterHandle, store: &Store, bound: Duration) -> Result<Self, StoreError> {
+    /// Begins without trust.
+    pub fn new(cluster: ClusterHandle, store: &Store, bound: Duration) -> Result<Self, StoreError> {
+        let shared = &cluster.shared;
+        shared.trusted_until_ns.store(NEVER_TRUSTED_NS, Ordering::Release);
+        shared.isolation_max.get_or_init(|| bound);
         let tree = tree(store)?;
-        let now = clock::now();
-        let caught_up_at = tree.get(KEY)?;
-        if caught_up_at.is_none() && !cluster.is_sole_voter() {
-            // An old data folder has no time.
-            tree.put(KEY, &now).await?;
-        }
-        let trust = Self { cluster, tree, bound };
-        trust.set(running_ns(), remaining(caught_up_at.unwrap_or(now), now, bound));
-        Ok(trust)
+        Ok(Self { cluster, tree, bound })
     }
 
     /// Runs until cancelled.
@@ -73,39 +70,51 @@ impl TrustRenewer {
         let began_ns = running_ns();
         let began_at = clock::now();
         if self.cluster.is_sole_voter() {
-            self.set(began_ns, self.bound);
+            self.cluster.trust_from(began_ns);
             return Ok(());
         }
         self.cluster.catch_up().await?;
         self.cluster.shared.views.refresh().await;
-        self.set(began_ns, self.bound);
-        // This write also makes the applied entries durable.
+        self.cluster.trust_from(began_ns);
+        // This write makes the applied entries durable, so that a restarted node knows whether it is the sole voter.
         if let Err(error) = self.tree.put(KEY, &began_at).await {
             tracing::debug!(%error, "cannot store when this node last caught up with the majority");
         }
         Ok(())
     }
-
-    fn set(&self, from_ns: i64, lasts: Duration) {
-        let until_ns = from_ns.saturating_add(i64::try_from(lasts.as_nanos()).unwrap_or(i64::MAX));
-        let trusted_until_ns = &self.cluster.shared.trusted_until_ns;
-        trusted_until_ns.store(until_ns, Ordering::Release);
-    }
-}
-
-/// The rest of the bound. Nothing remains if the clock was set back, because the age is unknown then.
-fn remaining(caught_up_at: Timestamp, now: Timestamp, bound: Duration) -> Duration {
-    let age_ms = u64::try_from(now.unix_ms().saturating_sub(caught_up_at.unix_ms()));
-    age_ms.map_or(Duration::ZERO, |age_ms| {
-        bound.saturating_sub(Duration::from_millis(age_ms))
-    })
 }
 
 impl ClusterHandle {
-    /// Whether this node has not caught up with a majority for so long that it must not trust its keys and rules. Reads the clock,
-    /// so the first request after a pause of the process or a suspend of the machine gets the right answer.
+    /// Whether this node must not trust its keys and rules: it has not caught up with a majority since its start, or for too long.
+    /// Reads the clock, so the first request after a pause of the process or a suspend of the machine gets the right answer.
     pub fn is_out_of_date(&self) -> bool {
         running_ns() >= self.shared.trusted_until_ns.load(Ordering::Acquire) && !self.is_sole_voter()
+    }
+
+    /// Whether this node has caught up with a majority since its start.
+    pub fn has_met_majority(&self) -> bool {
+        self.shared.trusted_until_ns.load(Ordering::Acquire) != NEVER_TRUSTED_NS
+    }
+
+    /// Catches up with the majority, and gains trust without waiting for a round. Only for a node whose views are not built yet.
+    ///
+    /// # Errors
+    /// When no majority can be reached.
+    pub async fn meet_majority(&self, deadline: Deadline) -> Result<(), LogError> {
+        let began_ns = running_ns();
+        if let Some(log) = self.log() {
+            log.linearize(deadline).await?;
+        }
+        self.trust_from(began_ns);
+        Ok(())
+    }
+
+    fn trust_from(&self, began_ns: i64) {
+        let Some(bound) = self.shared.isolation_max.get() else {
+            return;
+        };
+        let until_ns = began_ns.saturating_add(i64::try_from(bound.as_nanos()).unwrap_or(i64::MAX));
+        self.shared.trusted_until_ns.fetch_max(until_ns, Ordering::AcqRel);
     }
 
     /// No change is made without a sole voter.
@@ -141,19 +150,22 @@ impl ClusterHandle {
 
 #[cfg(test)]
 mod tests {
+    #![allow(clippy::unwrap_used)]
     use ulid::Ulid;
 
     use super::*;
     use crate::testkit::Net;
 
-    #[test]
-    fn a_restart_extends_nothing() {
-        let after = |age_ms: i64| {
-            let [then, now] = [50_000, 50_000 + age_ms].map(Timestamp::from_unix_ms);
-            remaining(then, now, Duration::from_secs(10)).as_millis()
-        };
-        assert_eq!([0, 4_000, 10_000, 99_000].map(after), [10_000, 6_000, 0, 0]);
-        assert_eq!(after(-1), 0, "the clock was set back");
+    #[tokio::test]
+    async fn a_node_starts_without_trust_whenever_it_last_caught_up() {
+        let folder = tempfile::tempdir().unwrap();
+        let store = Store::open(folder.path()).unwrap();
+        tree(&store).unwrap().put(KEY, &clock::now()).await.unwrap();
+        let node = Net::new(3, 3).node(0);
+        TrustRenewer::new(node.clone(), &store, Duration::from_secs(60)).unwrap();
+        assert!(node.is_out_of_date() && !node.has_met_majority());
+        node.trust_from(running_ns());
+        assert!(!node.is_out_of_date() && node.has_met_majority());
     }
 
     #[test]

@@ -54,6 +54,8 @@ impl Setups {
         let mut sources = stored_sources.clone();
         let renames = renames_of(&before, wanted, &sources, order, now);
         let renames = renames.map_err(|fault| files.error(&[fault]))?;
+        // An object that comes from elsewhere does not show that the files are those of this source.
+        let arriving = crate::lineage::unused(&sources);
         for rename in &renames {
             sources.remove(&rename.new_id());
             if order.is_command {
@@ -62,6 +64,7 @@ impl Setups {
             let mut record = sources.remove(&rename.old_id()).unwrap_or_default();
             if record.source.is_empty() {
                 record.source.clone_from(&order.source);
+                record.lineage = arriving;
             }
             let name = rename.old.clone();
             record.former = Some(FormerName { name, until: now });
@@ -74,6 +77,7 @@ impl Setups {
                 && files.has(id)
             {
                 record.source.clone_from(&order.source);
+                record.lineage = arriving;
                 moved.push(id);
             }
         }

@@ -8,6 +8,7 @@
 //! - `kinds`: objects that commands and files write in one way; `references`: which field names which object
 //! - `files`: TOML, and the lines of errors; `names`, `tools`: names that match nothing; `difference`: two setups compared
 //! - `former`: renames, and moves between sources; `dependents`: what removals take, and restores bring back
+//! - `lineage`: unrelated files with one name
 //! - `rights`: who gains what; `risks`: what `--strict` refuses; `digest`: what `--digest` covers; `redaction`: masked credentials
 //! - `expectations`: whether they hold, and what a change does to them; `findings`: what is wrong with the current state
 //! - `parts`: the way from the handle to the type for each job
@@ -26,6 +27,7 @@ mod files;
 mod findings;
 mod former;
 pub mod kinds;
+mod lineage;
 mod names;
 mod plan;
 mod progress;
@@ -71,6 +73,9 @@ const SETUP_SOURCES_LIFE_CYCLE: LifeCycle =
 const SETUP_FOLDER_ERROR_LIFE_CYCLE: LifeCycle =
     LifeCycle::new(Restore::Replace, PersonalData::Retained, Audit::None);
 
+/// The source of the objects in `node.setup_folder`.
+pub const FOLDER_SOURCE: &str = "node.setup_folder";
+
 /// The table and the name of an object.
 type ObjectId = (String, String);
 /// The source of each object.
@@ -113,6 +118,13 @@ pub struct SourceRecord {
     /// `enabled` of a server as its file has it.
     enabled: Option<bool>,
     former: Option<former::FormerName>,
+    /// Objects with the same number come from versions of the same files.
+    #[serde(default, skip_serializing_if = "is_first_lineage")]
+    lineage: u32,
+}
+
+fn is_first_lineage(lineage: &u32) -> bool {
+    *lineage == 0
 }
 
 /// Opens the trees of this family, for the list of all trees.

@@ -14,6 +14,7 @@ use crate::draft::SetupDraft;
 use crate::expectations::{SetupState, SetupTransition, storable};
 use crate::files::{FileFault, printable};
 use crate::former::{AppliedRenames, of_other_source, suspected_renames};
+use crate::lineage::Lineages;
 use crate::names::KnownNames;
 use crate::rights::{self, openness};
 use crate::risks::notes_on_settings;
@@ -66,6 +67,8 @@ impl SetupPlanner<'_> {
         } else {
             BTreeSet::new()
         };
+        let lineages = Lineages::continued_by(order, wanted, &sources);
+        lineages.check_pruned(source, &sources, &pruned)?;
         draft.restores = self
             .setups
             .choose_restores(&draft, order, &objects, &mut report)?;
@@ -134,7 +137,8 @@ impl SetupPlanner<'_> {
         let broken_expectations = transition.check(wanted, files, &sources, &mut report);
 
         let mut batch = draft.take_batch()?;
-        let owned = sources_after(order, &draft, &sources, &objects, &objects_after);
+        let mut owned = sources_after(order, &draft, &sources, &objects, &objects_after);
+        lineages.join(order, &sources, &mut owned);
         note_adopted(source, &sources, &owned, &objects, &mut report);
         if !order.is_command {
             note_unmanaged(&after, &owned, &objects_after, &provisioned, &mut report);
@@ -398,6 +402,7 @@ fn sources_after<T>(
                 None
             },
             former: other.and_then(|other| other.former.clone()),
+            lineage: other.map_or(0, |other| other.lineage),
         };
         owned.insert(id.clone(), record);
     }

@@ -1,5 +1,6 @@
 //! Requests to a running node.
 
+pub(crate) mod address;
 mod lines;
 
 use std::{
@@ -116,20 +117,14 @@ impl Client {
                 node.url
             }
         };
-        let base = Url::parse(&base)
-            .ok()
-            .filter(|url| !url.cannot_be_a_base())
-            .ok_or_else(|| {
-                CliError::Usage(format!(
-                    "invalid address {base} (--node); use a URL such as http://127.0.0.1:7500"
-                ))
-            })?;
         let key = match &target.key {
             Some(key) => Some(key.clone()),
             // The key in the folder is valid only for the node of the folder.
             None if target.node.is_none() || target.data.is_some() => key_of(&folder)?,
             None => None,
         };
+        // The node of a data folder runs on this machine, wherever it listens.
+        let base = address::base_url(&base, key.is_some() && target.node.is_some())?;
         let http = crate::system::http_builder()
             .connect_timeout(CONNECT_TIMEOUT)
             .timeout(ANSWER_TIMEOUT)

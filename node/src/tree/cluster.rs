@@ -154,11 +154,16 @@ fn refuse_other_cluster(
 }
 
 /// Waits until this node has applied what its cluster has agreed on: writes that it acknowledged before a crash may not be
-/// applied yet. Without a majority, a restarted node continues with its own state.
-pub async fn catch_up(log: &LogHandle, links: &LinksHandle, own: NodeId) -> Result<(), StartError> {
+/// applied yet. Without a majority, a restarted node starts, and refuses callers until it has met one.
+pub async fn catch_up(
+    cluster: &ClusterHandle,
+    log: &LogHandle,
+    links: &LinksHandle,
+) -> Result<(), StartError> {
+    let own = cluster.node_id();
     let memberships = log.membership();
     if memberships.borrow().epoch > Epoch(0) {
-        let caught_up = log.linearize(Deadline::within(COME_BACK_TIMEOUT)).await;
+        let caught_up = cluster.meet_majority(Deadline::within(COME_BACK_TIMEOUT)).await;
         refuse_old_members(log, links).await?;
         let Err(error) = caught_up else {
             return Ok(());
@@ -166,21 +171,21 @@ pub async fn catch_up(log: &LogHandle, links: &LinksHandle, own: NodeId) -> Resu
         if was_removed(&memberships.borrow(), links, own) {
             return Err(StartError::Removed);
         }
-        tracing::warn!(%error, "the majority of the nodes is unreachable; this node starts with its local state");
+        tracing::warn!(%error, "the majority of the nodes is unreachable; this node refuses callers until it has met them");
         return Ok(());
     }
     let attempt = |deadline: Deadline| async move {
         let mut memberships = log.membership();
         let is_member = memberships.wait_for(|membership| membership.members.contains_key(&own));
         let _ = tokio::time::timeout_at(deadline.instant(), is_member).await; // if not, linearizing fails and says why
-        log.linearize(deadline).await
+        cluster.meet_majority(deadline).await
     };
     let is_removed = || was_removed(&memberships.borrow(), links, own);
     let is_linked = || links.status().iter().any(|link| link.state == LinkState::Up);
     let copied = wait_for_copy(attempt, || is_linked() && log.check().is_ok() && !is_removed()).await;
     refuse_old_members(log, links).await?;
     match copied {
-        Ok(_) => Ok(()),
+        Ok(()) => Ok(()),
         Err(_) if is_removed() => Err(StartError::Removed),
         Err(error) => Err(StartError::CatchUp(error)),
     }

@@ -127,7 +127,7 @@ impl Node {
             root,
         };
         let raised = async {
-            cluster::catch_up(&log, &links, record.id).await?;
+            cluster::catch_up(&cluster, &log, &links).await?;
             let node_name = cluster::name_of(&cluster, &record, &config)?;
             let first_start = prepare(&store, &node_name, has_joined).await?;
             let transport = Arc::new(PeerTransport(PeerClient::new(cluster.clone())));

@@ -29,6 +29,9 @@ pub struct KeyRevocation {
     pub revoked: Vec<KeyInfo>,
     /// The keys that stay valid; the oldest first.
     pub kept: Vec<KeptKey>,
+    /// After a dry run for a key: the descendants of its own user, which `DELETE /api/v1/keys/{id}` revokes with it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub own: Vec<KeyInfo>,
 }
 
 /// A key that a revocation leaves.

@@ -19,7 +19,8 @@ async fn nodes_that_all_return_with_new_addresses_find_each_other_and_keep_their
         node.set_option("--cluster-listen", &address);
         addresses.push(address);
     }
-    cluster.nodes[0].start_again().await;
+    cluster.nodes[0].launch();
+    cluster.status(0).await;
     let advice = cluster.wait_warning(0, "isolated", "").await;
     assert!(advice.contains("cluster.discovery"), "{advice}");
     cluster.nodes[0].kill().await;

@@ -184,3 +184,54 @@ async fn a_node_without_a_majority_trusts_its_keys_for_a_bounded_time() {
     cluster.nodes[0].start_again().await;
     cluster.nodes[0].api.get("/api/v1/users").await.ok();
 }
+
+#[tokio::test]
+async fn a_restarted_node_refuses_callers_until_it_has_met_a_majority() {
+    let mut cluster = Cluster::start(3).await;
+    let key = add_ada(&cluster.nodes[0]).await;
+    let ada = cluster.nodes[2].api.with_key(Some(&key));
+    ada.get("/api/v1/documents").await.ok();
+    cluster.kill(2).await;
+    cluster.wait_settled().await;
+    cluster.wait_writable(0, "before").await;
+    cluster.nodes[0].cli(&["key", "revoke", "laptop"]).await.ok();
+    cluster.kill(0).await;
+    cluster.kill(1).await;
+
+    cluster.nodes[2].launch();
+    cluster.status(2).await;
+    let node = &cluster.nodes[2];
+    ada.get("/api/v1/documents").await.problem(503, OUT_OF_DATE);
+    let ready = node.api.get("/readyz").await;
+    assert!(
+        ready.status == 503 && ready.text.contains("since its start"),
+        "{ready:?}"
+    );
+    cluster.wait_warning(2, "out_of_date", "").await;
+    let status = node.cli(&["status"]).await.ok();
+    assert!(status.contains("node recover"), "{status}");
+    assert!(node.cli(&["node", "list"]).await.ok().contains(&Cluster::name(0)));
+
+    // One more node is a majority.
+    cluster.nodes[1].start_again().await;
+    cluster.nodes[2].wait_ready().await;
+    assert_eq!(ada.get("/api/v1/documents").await.status, 401);
+    cluster.nodes[2].api.get("/api/v1/servers/before").await.ok();
+
+    // The operator can stop and recover a node that waits in vain.
+    cluster.kill(1).await;
+    cluster.kill(2).await;
+    std::fs::remove_file(cluster.nodes[2].data().join("node.json")).unwrap();
+    cluster.nodes[2].launch();
+    cluster.status(2).await;
+    eventually("the node's own file", SETTLED_WITHIN, async || {
+        cluster.nodes[2].data().join("node.json").exists().then_some(())
+    })
+    .await;
+    let node = &mut cluster.nodes[2];
+    node.cli(&["stop"]).await.ok();
+    assert_eq!(node.wait_exit(SETTLED_WITHIN).await, Some(0));
+    node.cli(&["node", "recover", "--forget-other-nodes"]).await.ok();
+    node.start_again().await;
+    node.api.get("/api/v1/servers/before").await.ok();
+}

@@ -360,23 +360,23 @@ async fn a_client_has_one_key_of_its_own_until_it_is_removed() {
 }
 
 #[tokio::test]
-async fn existing_entries_and_given_keys_get_no_new_key() {
+async fn no_entry_gets_the_administrator_key_and_a_given_key_stays() {
     let mut node = Node::start().await;
     let home = Home::new(&node);
+    let file = home.folder.path().join(".cursor/mcp.json");
     node.kill().await;
-    assert!(
-        home.cursor("add", &[])
-            .await
-            .contains("uses the administrator key")
-    );
+    let (has_succeeded, said) = home.try_cursor("add", &[]).await;
+    assert!(!has_succeeded && said.contains("only a running node"), "{said}");
+    assert!(!file.exists());
     node.start_again().await;
-    let file = home.file();
-    assert!(
-        home.cursor("add", &[])
-            .await
-            .contains("uses the administrator key")
-    );
-    assert_eq!(home.file(), file);
+
+    // An entry without a key reads the administrator's.
+    let keyless = json!({ "command": "troupe", "args": ["connect", "--data", node.data()] });
+    std::fs::create_dir_all(file.parent().unwrap()).unwrap();
+    std::fs::write(&file, json!({ "mcpServers": { "troupe": keyless } }).to_string()).unwrap();
+    home.cursor("add", &[]).await;
+    let keys = user_keys(&node).await;
+    assert!(home.file().contains(keys[0]["id"].as_str().unwrap()));
 
     let add = [
         "key",

@@ -41,6 +41,23 @@ async fn commands_use_the_login_until_the_logout() {
 }
 
 #[tokio::test]
+async fn an_address_that_declares_plain_http_works_for_commands_and_clients() {
+    let node = Node::start().await;
+    let home = tempfile::tempdir().unwrap();
+    let url = format!("http+insecure://{}", node.listen);
+    for line in [
+        format!("login {url} --key {}", node.key),
+        "user add ada".to_owned(),
+        format!("client add cursor --key {}", node.key),
+    ] {
+        let printed = run(home.path(), &line).await;
+        assert!(printed.status.success(), "{printed:?}");
+    }
+    let entry = std::fs::read_to_string(home.path().join(".cursor/mcp.json")).unwrap();
+    assert!(entry.contains(&url), "{entry}");
+}
+
+#[tokio::test]
 async fn a_failed_login_says_what_to_correct() {
     let node = Node::start().await;
     let home = tempfile::tempdir().unwrap();

@@ -38,6 +38,10 @@ pub enum KeyCommand {
         /// Owner of the key; see `troupe user list` [default: you, or no owner if you are an administrator].
         #[arg(long, value_name = "USER")]
         user: Option<String>,
+        /// Create the key for a client of your own, as `troupe client add` does. It shares your conversations and documents, and
+        /// reaches the servers that serve you as an administrator.
+        #[arg(long, conflicts_with_all = ["user", "scim"])]
+        mine: bool,
         /// Expiry of the key: a period such as 12h or 90d, or a time such as 2027-01-31T00:00:00Z [default: never].
         #[arg(long, value_name = "TIME", value_parser = end)]
         expires: Option<Timestamp>,
@@ -97,8 +101,9 @@ pub enum KeyCommand {
     Rotate(rotate::RotateArgs),
     /// Revoke a key, or end a connected client. The key stops working, and its sessions end.
     ///
-    /// The keys and clients that were created with the key stay valid, and the command names them. After a theft, add
-    /// --descendants.
+    /// The keys and clients that were created with the key for the same user end too; a terminal lists them and asks first. The
+    /// key that runs the command stays, with what it has created. Keys for other users and programs stay, and the command names
+    /// them; after the theft of an administrator's key, add --descendants.
     Revoke(revoke::RevokeArgs),
     /// Take over a program's key from the person who made it.
     ///
@@ -154,6 +159,7 @@ pub async fn run(
             usable_tools_only,
             dropped_arguments,
             user,
+            mine,
             servers,
             only_tools,
             read_only,
@@ -171,6 +177,7 @@ pub async fn run(
                     hides_unused_document_tools: false,
                 },
                 user,
+                for_caller: mine,
                 scope: KeyScope {
                     servers,
                     tools: only_tools,
@@ -192,6 +199,7 @@ pub async fn run(
             let made = client.post(&["keys"], &new).await?;
             output.note(&format!("key for {name} (role: {role}), shown only once:"));
             let url = made["url"].as_str().map(str::to_owned);
+            let is_for_program = made["user"].is_null() && role == Role::User && !mine && !scim;
             output.show(made, |made: CreatedKey| made.key)?;
             if let Some(url) = url {
                 let scope = if is_of_container_host(client, &url) {
@@ -205,6 +213,9 @@ pub async fn run(
                     describe_addresses(&url, virtual_servers)
                 };
                 output.note(&format!("\n{addresses}{scope}"));
+            }
+            if is_for_program {
+                super::share::note_key(client, &name, output).await;
             }
         }
         KeyCommand::List => {

@@ -228,7 +228,7 @@ fn check_node(state: &EdgeState, request: &Request, has_token: bool) -> ApiResul
     if state.cluster.is_out_of_date() {
         let has_key = !has_token && presented(request.headers()).is_some();
         if !has_key || !withdrawals::is_diagnostic(request) {
-            return Err(withdrawals::refusal());
+            return Err(withdrawals::refusal(state));
         }
     }
     if state.is_closed()

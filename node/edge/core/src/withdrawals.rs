@@ -10,7 +10,6 @@ use troupe_protocol::{
 };
 use troupe_runtime::Ticker;
 
-use crate::state::OUT_OF_DATE;
 use crate::{ApiError, EdgeState};
 
 /// What operators read to find out what is wrong with a node.
@@ -22,9 +21,10 @@ pub fn is_diagnostic(request: &Request) -> bool {
 }
 
 /// The error for callers of a node that is out of date.
-pub fn refusal() -> ApiError {
+pub fn refusal(state: &EdgeState) -> ApiError {
+    let reason = state.out_of_date_reason();
     let detail = format!(
-        "{OUT_OF_DATE} and cannot check access; use another node. Operators find the missing nodes with `troupe status`"
+        "{reason} and cannot check access; use another node. Operators find the missing nodes with `troupe status`"
     );
     ApiError::new(Code::NodeOutOfDate, detail)
 }
@@ -32,7 +32,10 @@ pub fn refusal() -> ApiError {
 /// The warning in the status of a node that is out of date.
 pub fn warning(state: &EdgeState) -> Option<Warning> {
     state.cluster.is_out_of_date().then(|| {
-        let reason = format!("{OUT_OF_DATE} and refuses keys, sessions and tokens");
+        let reason = format!(
+            "{} and refuses keys, sessions and tokens",
+            state.out_of_date_reason()
+        );
         let advice =
             "start the missing nodes or, if they are lost, stop this node and run `troupe node recover`";
         Warning::new(
@@ -49,7 +52,7 @@ pub fn warning(state: &EdgeState) -> Option<Warning> {
 /// Code and reason with which a WebSocket is closed: on a node that is out of date, the caller's credentials are not the cause.
 pub fn close_reason(state: &EdgeState, reason: (u16, &'static str)) -> (u16, &'static str) {
     if state.cluster.is_out_of_date() {
-        (close_code::AGAIN, OUT_OF_DATE)
+        (close_code::AGAIN, state.out_of_date_reason())
     } else {
         reason
     }
@@ -59,10 +62,14 @@ pub fn close_reason(state: &EdgeState, reason: (u16, &'static str)) -> (u16, &'s
 pub async fn end_streams(state: EdgeState) {
     let mut ticker = Ticker::new(POLL_INTERVAL);
     loop {
-        let is_out_of_date = state.cluster.is_out_of_date();
+        // Before its first majority a node has admitted nobody, and this slow poll would refuse its first calls.
+        let is_out_of_date = state.cluster.has_met_majority() && state.cluster.is_out_of_date();
         if state.access.policy().set_out_of_date(is_out_of_date) {
             if is_out_of_date {
-                tracing::error!("{OUT_OF_DATE} and refuses keys, sessions and tokens")
+                tracing::error!(
+                    "{} and refuses keys, sessions and tokens",
+                    state.out_of_date_reason()
+                )
             } else {
                 tracing::info!("the node has caught up with its cluster and serves callers again")
             }

@@ -76,6 +76,40 @@ async fn objects_move_to_another_source() {
 }
 
 #[tokio::test]
+async fn a_prune_removes_nothing_of_other_files_with_the_same_name() {
+    let node = Node::start().await;
+    let sales = "[catalogs.builtin]\nbuiltin = true\n[users.ada]\n";
+    let support = "[catalogs.builtin]\nbuiltin = true\n[users.bob]\n";
+    apply(&node, sales, &["--prune"]).await.ok();
+    let ada = key_of_ada(&node).await;
+    let assert_refused = async |text: &str, options: &[&str]| {
+        let refused = apply(&node, text, options).await.failed();
+        assert_has(&refused, &["share no object", "users ada", "--source"]);
+        ada.get("/api/v1/me").await.ok();
+    };
+    assert_refused(support, &["--prune"]).await;
+    assert_refused(support, &["--prune", "--dry-run"]).await;
+    assert_refused("[assistant]", &["--prune"]).await;
+
+    // An apply without --prune does not make the two files one.
+    apply(&node, support, &[]).await.ok();
+    assert_refused(support, &["--prune"]).await;
+    assert_refused("# empty", &["--prune"]).await;
+
+    // The two ways that the refusal names.
+    let moved = "[users.bob]\n[former]\nsources = ['company']";
+    apply(&node, moved, &["--prune", "--source", "support"])
+        .await
+        .ok();
+    let replacing = "[users.eve]\n[former]\nsources = ['company']";
+    assert_has(
+        &apply(&node, replacing, &["--prune"]).await.ok(),
+        &["- users ada"],
+    );
+    node.api.get("/api/v1/users/bob").await.ok();
+}
+
+#[tokio::test]
 async fn renames_change_no_rights_and_a_revert_undoes_them() {
     let node = Node::start().await;
     let text = company() + "[limits.few]\nuser = 'ada'\ncalls = 5\nper = 'day'\n";

@@ -218,7 +218,7 @@ async fn generated_setups_survive() {
             .ok();
         apply(
             &to,
-            &format!("access.closed = false\nassistant = {{}}\n{NEW_CLUSTER}"),
+            &format!("assistant = {{}}\n{NEW_CLUSTER}"),
             &["--prune"],
         )
         .await

@@ -144,6 +144,95 @@ async fn a_revocation_names_the_descendants_and_one_option_ends_them() {
     assert!(may_call(&node.api).await && !may_call(&bob).await && !may_call(&earlier).await);
 }
 
+/// Returns the secret of a key that is created with `by`.
+async fn add_with(node: &Node, by: &str, line: &str) -> String {
+    let words = Vec::from_iter(["key", "add", "--key", by].into_iter().chain(line.split(' ')));
+    node.cli(&words).await.ok().trim().to_owned()
+}
+
+async fn working<const N: usize>(node: &Node, keys: [&String; N]) -> [bool; N] {
+    let mut works = [false; N];
+    for (works, key) in works.iter_mut().zip(keys) {
+        *works = node.api.with_key(Some(key)).get("/api/v1/me").await.status == 200;
+    }
+    works
+}
+
+#[tokio::test]
+async fn a_revocation_ends_the_descendants_of_the_same_user() {
+    let node = Node::start().await;
+    run(&node, "user add ada --role admin").await;
+    run(&node, "user add bob").await;
+    let unrelated = add_with(&node, &node.key, "unrelated --user ada").await;
+    let stolen = add_with(&node, &node.key, "stolen --user ada --role admin").await;
+    let middle = add_with(&node, &stolen, "middle --user ada --role admin").await;
+    let back_door = add_with(&node, &middle, "back-door --user ada").await;
+    let of_bob = add_with(&node, &stolen, "of-bob --user bob").await;
+    let program = add_with(&node, &stolen, "program").await;
+    run(&node, "key revoke middle --keep-descendants").await;
+    assert_eq!(working(&node, [&middle, &back_door]).await, [false, true]);
+
+    let printed = run(&node, "key revoke stolen").await;
+    for expected in [
+        "revoked too: back-door.",
+        "key revoke of-bob",
+        "key revoke program",
+    ] {
+        assert!(printed.contains(expected), "{expected}: {printed}");
+    }
+    assert_eq!(working(&node, [&stolen, &back_door]).await, [false; 2]);
+    assert_eq!(working(&node, [&unrelated, &of_bob, &program]).await, [true; 3]);
+    node.wait_audited("action=key.revoke", "back-door").await;
+
+    // Without a user, the clients that share the key's data.
+    let (ci, ci_id) = create_key(&node.api, "ci", "admin").await;
+    let (job, _) = create_key(&ci, "job", "user").await;
+    let client = json!({ "name": "cursor", "role": "user", "for_caller": true });
+    let client = ci.with_key(ci.post("/api/v1/keys", &client).await.ok()["key"].as_str());
+    let preview = json!({ "key": ci_id, "dry_run": true });
+    let own = node.api.post("/api/v1/key-revocations", &preview).await.ok()["own"].take();
+    assert_eq!(
+        (own.as_array().unwrap().len(), &own[0]["name"]),
+        (1, &json!("cursor"))
+    );
+    assert_eq!(
+        node.api.delete(&format!("/api/v1/keys/{ci_id}")).await.status,
+        204
+    );
+    assert_eq!(client.get("/api/v1/me").await.status, 401);
+    job.get("/api/v1/me").await.ok();
+}
+
+#[tokio::test]
+async fn replacing_a_key_locks_nobody_out() {
+    let node = Node::start().await;
+    run(&node, "user add ada --role admin").await;
+    let old = add_with(&node, &node.key, "old --user ada --role admin").await;
+    let new = add_with(&node, &old, "new --user ada --role admin").await;
+    let of_new = add_with(&node, &new, "of-new --user ada").await;
+    let of_old = add_with(&node, &old, "of-old --user ada").await;
+
+    let refused = node.cli(&["key", "revoke", "old", "--key", &old]).await.failed();
+    assert!(
+        refused.contains("nothing was revoked") && refused.contains("of-old"),
+        "{refused}"
+    );
+    assert_eq!(working(&node, [&old, &new]).await, [true; 2]);
+
+    run(&node, &format!("key revoke old --key {new}")).await;
+    assert_eq!(
+        working(&node, [&old, &of_old, &new, &of_new]).await,
+        [false, false, true, true]
+    );
+
+    // The last administrator key outlasts its parent.
+    run(&node, &format!("key revoke admin --key {new}")).await;
+    let last = add_with(&node, &new, "last --user ada --role admin").await;
+    let printed = run(&node, &format!("key revoke new --yes --key {new}")).await;
+    assert!(printed.contains("key revoke last"), "{printed}");
+    assert_eq!(working(&node, [&new, &of_new, &last]).await, [false, false, true]);
+}
+
 #[tokio::test]
 async fn the_settings_suspend_the_keys_and_clients_that_users_have_created() {
     let (mut node, _upstream) = shop(NodeOptions::default()).await;

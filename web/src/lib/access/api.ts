@@ -1,5 +1,5 @@
 // The API of users, groups, keys, access rules, limits and call records: paths and types in one place.
-import { type CallOptions, del, get, patch, path, post, put } from "../api";
+import { type CallOptions, del, get, patch, path, post, put, withQuery } from "../api";
 import type {
   AccessChange,
   AccessDefault,
@@ -71,7 +71,7 @@ export const keys = {
   list: (options?: CallOptions) => readAll<KeyInfo>("/keys", options),
   add: (key: NewKey) => post<CreatedKey>("/keys", key),
   rotate: (id: string, overlap_ms: number) => post<CreatedKey>(path`/keys/${id}/rotate`, { overlap_ms }),
-  revoke: (id: string) => del<void>(path`/keys/${id}`),
+  revoke: (id: string, keep_descendants?: boolean) => del<void>(withQuery(path`/keys/${id}`, { keep_descendants })),
   revokeWithDescendants: (revocation: NewKeyRevocation, options?: CallOptions) => post<KeyRevocation>("/key-revocations", revocation, options),
 };
 
@@ -95,7 +95,7 @@ export const accessRules = {
   /** What each group may use; with a caller, what this user or key may use. */
   matrix: (caller: string | undefined, options?: CallOptions) => get<AccessMatrix>("/access/matrix", { caller }, options),
   readDefault: (options?: CallOptions) => get<AccessDefault>("/access/default", {}, options),
-  setDefault: (closed: boolean) => put<AccessDefault>("/access/default", { closed }),
+  setDefault: (closed: boolean) => put<AccessDefault>("/access/default", { closed, admins: closed }),
 };
 
 export const limits = {

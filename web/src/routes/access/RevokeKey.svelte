@@ -1,5 +1,5 @@
 <script lang="ts">
-  // Revokes a key, and if asked the keys that were created with it.
+  // Revokes a key with the keys that its user has created with it, and if asked with those of others.
   import { untrack } from "svelte";
   import { keys } from "$lib/access/api";
   import { moment, plural } from "$lib/format";
@@ -19,8 +19,11 @@
   };
   const key = untrack(() => revoked);
   const plan = polled(() => null, (signal) => keys.revokeWithDescendants({ key: key.id, dry_run: true }, { signal }));
-  const ending = $derived((plan.data?.revoked ?? []).filter(({ id }) => id !== key.id));
-  const kept = $derived((plan.data?.kept ?? []).filter((other) => other.key.id !== key.id));
+  const own = $derived(plan.data?.own ?? []);
+  const isOther = ({ id }: KeyInfo) => id !== key.id && !own.some((other) => other.id === id);
+  const ending = $derived((plan.data?.revoked ?? []).filter(isOther));
+  const kept = $derived((plan.data?.kept ?? []).filter((other) => isOther(other.key)));
+  let keepsOwn = $state(false);
   let endsDescendants = $state(false);
 
   async function revoke() {
@@ -31,7 +34,8 @@
       const itself = result.kept.find((other) => other.key.id === key.id);
       if (itself) toasts.failed(`${key.name} stays valid`, REASONS[itself.reason]);
     } else {
-      await keys.revoke(key.id);
+      // Whoever has not seen the list has decided nothing.
+      await keys.revoke(key.id, own.length > 0 ? keepsOwn : undefined);
     }
     done();
   }
@@ -49,8 +53,19 @@
   <p>{key.grant ? "The client loses access immediately. To connect again, it needs a new consent." : "Clients and browsers that use this key lose access immediately."}</p>
   {#if !plan.data}
     <Pending error={plan.error} what="keys that were created with it" again={plan.read} />
-  {:else if ending.length + kept.length > 0}
-    <p>These were created with this key, or with one of its keys. They end only if you revoke them too:</p>
+  {/if}
+  {#if own.length > 0}
+    <p>{keepsOwn ? "These were created with this key, and stay valid:" : "These were created with this key, and end with it:"}</p>
+    <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
+    <div class="border-line max-h-56 overflow-y-auto rounded-lg border" role="region" aria-label="Keys of the same owner created with {key.name}" tabindex="0">
+      <ul class="divide-line divide-y">
+        {#each own as other (other.id)}{@render descendant(other)}{/each}
+      </ul>
+    </div>
+    <label class="flex items-center gap-2"><input type="checkbox" bind:checked={keepsOwn} disabled={endsDescendants} />Keep them, because the key has not leaked</label>
+  {/if}
+  {#if ending.length + kept.length > 0}
+    <p>These {own.length > 0 ? "also descend" : "descend"} from this key. They end only if you revoke them too:</p>
     <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
     <div class="border-line max-h-56 overflow-y-auto rounded-lg border" role="region" aria-label="Keys created with {key.name}" tabindex="0">
       <ul class="divide-line divide-y">
@@ -59,7 +74,7 @@
       </ul>
     </div>
     {#if ending.length > 0}
-      <label class="flex items-center gap-2"><input type="checkbox" bind:checked={endsDescendants} />Also revoke {kept.length > 0 ? `${ending.length} of these` : plural(ending.length, "listed key")}</label>
+      <label class="flex items-center gap-2"><input type="checkbox" bind:checked={endsDescendants} disabled={keepsOwn} />Also revoke {kept.length > 0 ? `${ending.length} of these` : plural(ending.length, "listed key")}</label>
     {/if}
   {/if}
 </Confirm>

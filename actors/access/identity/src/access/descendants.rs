@@ -148,7 +148,56 @@ impl AccessState {
         KeyRevocation {
             revoked: revoked.into_iter().map(|key| self.key_info(key)).collect(),
             kept: kept.collect(),
+            own: Vec::new(),
         }
+    }
+
+    /// The plan, and the descendants that a plain revocation of the key would end.
+    pub(super) fn preview_revocation(&self, query: &DescendantsQuery, now: Timestamp) -> KeyRevocation {
+        let key = match query.ancestor {
+            KeyAncestor::Key(id) => self.key(id).filter(|key| self.may_revoke(&query.by, key)),
+            KeyAncestor::User(_) => None,
+        };
+        let own = key.map(|key| self.own_descendants(key, query.by.key_id, now));
+        KeyRevocation {
+            own: own.into_iter().flatten().map(|key| self.key_info(key)).collect(),
+            ..self.plan_revocation(query, now)
+        }
+    }
+
+    /// The descendants that end with a key: those of its user or, without a user, those that share its data. The oldest first.
+    ///
+    /// Whoever revokes a key with its successor trusts the successor, so the key `in_use` stays with what it has created. So does
+    /// the last administrator key.
+    pub(super) fn own_descendants(
+        &self,
+        ancestor: &KeyRecord,
+        in_use: Option<KeyId>,
+        now: Timestamp,
+    ) -> Vec<&KeyRecord> {
+        let is_own = |key: &KeyRecord| match ancestor.user {
+            Some(user) => self.is_of(key, self.resolved(user)),
+            None => key.acts_for == Some(ancestor.acts_for.unwrap_or(ancestor.id)),
+        };
+        let is_trusted = |key: &KeyRecord| {
+            let mut origin = key.known_origin().keys;
+            origin.push(key.id);
+            let mut later = origin.into_iter().skip_while(|id| *id != ancestor.id).skip(1);
+            later.any(|id| Some(id) == in_use)
+        };
+        let descends = |key: &KeyRecord| key.known_origin().keys.contains(&ancestor.id);
+        let mut own: Vec<&KeyRecord> = self
+            .keys()
+            .filter(|key| is_own(key) && descends(key) && !is_trusted(key) && !key.has_expired(now))
+            .collect();
+        own.sort_by_key(|key| key.id);
+        let ending = own.iter().map(|key| key.id).chain([ancestor.id]).collect();
+        if self.lasting_admin_besides(&ending).is_none()
+            && let Some(position) = own.iter().position(|key| self.is_lasting_admin(key))
+        {
+            own.remove(position);
+        }
+        own
     }
 
     /// An administrator key that never expires, and is not among these.
@@ -157,7 +206,7 @@ impl AccessState {
         others.find(|key| self.is_lasting_admin(key)).map(|key| key.id)
     }
 
-    fn key_info(&self, key: &KeyRecord) -> KeyInfo {
+    pub(super) fn key_info(&self, key: &KeyRecord) -> KeyInfo {
         let user = key.user.and_then(|id| self.directory().user(id));
         KeyInfo {
             is_user_deactivated: self.principal_of_key(key).is_none(),

@@ -149,6 +149,53 @@ impl AccessActor {
         .await
     }
 
+    /// Removes the key with [its own descendants](super::state::AccessState::own_descendants), and returns those.
+    pub(super) async fn revoke_with_own_descendants(
+        &mut self,
+        id: KeyId,
+        in_use: Option<KeyId>,
+    ) -> Result<Vec<KeyInfo>, AccessError> {
+        let first = self.change(|access, batch| {
+            let key = access.state.revocation(id)?.key;
+            access.remove_key_with_sign_ins(batch, &key);
+            let own = access.remove_own_descendants(batch, &key, in_use)?;
+            Ok((key, own))
+        });
+        let (key, mut revoked) = first.await?;
+        // Another node may have created a descendant just before that write.
+        for _ in 0..REVOCATION_ROUNDS_MAX {
+            if self.state.own_descendants(&key, in_use, clock::now()).is_empty() {
+                return Ok(revoked);
+            }
+            let round = self.change(|access, batch| access.remove_own_descendants(batch, &key, in_use));
+            revoked.extend(round.await?);
+        }
+        Err(AccessError::TooMany(format!(
+            "the key is revoked, but its descendants create keys as fast as they are revoked; run `troupe key revoke {id} --descendants`"
+        )))
+    }
+
+    fn remove_own_descendants(
+        &self,
+        batch: &mut RecordBatch,
+        ancestor: &KeyRecord,
+        in_use: Option<KeyId>,
+    ) -> Result<Vec<KeyInfo>, AccessError> {
+        let own = self.state.own_descendants(ancestor, in_use, clock::now());
+        for key in &own {
+            self.remove_key_with_sign_ins(batch, key);
+        }
+        let ending = || own.iter().copied().chain([ancestor]);
+        if ending().any(|key| self.state.is_lasting_admin(key))
+            && let Some(remaining) = self
+                .state
+                .lasting_admin_besides(&ending().map(|key| key.id).collect())
+        {
+            self.trees.keep_key(batch, remaining)?;
+        }
+        Ok(own.iter().map(|key| self.state.key_info(key)).collect())
+    }
+
     fn remove_key_with_sign_ins(&self, batch: &mut RecordBatch, key: &KeyRecord) {
         self.trees.remove_key(batch, key);
         for other in self.state.keys() {

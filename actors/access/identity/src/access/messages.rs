@@ -43,6 +43,14 @@ pub enum AccessMessage {
         /// The revoked key.
         reply: Reply<Result<KeyInfo, AccessError>>,
     },
+    /// Revoke a key with the descendants of its own user.
+    RevokeWithOwnDescendants {
+        id: KeyId,
+        /// The key that makes the request.
+        in_use: Option<KeyId>,
+        /// The revoked descendants.
+        reply: Reply<Result<Vec<KeyInfo>, AccessError>>,
+    },
     /// Revoke the descendants of a key or user, or only list them.
     RevokeDescendants {
         query: DescendantsQuery,
@@ -209,12 +217,25 @@ impl AccessHandle {
             .await
     }
 
-    /// Revokes a key and ends its sessions.
+    /// Revokes a key and ends its sessions. The keys that were created with it stay.
     ///
     /// # Errors
     /// When there is no such key, it is the last administrator key, or the store fails.
     pub async fn revoke(&self, id: KeyId) -> Result<KeyInfo, AccessError> {
         self.ask(|reply| AccessMessage::RevokeKey { id, reply }).await
+    }
+
+    /// Revokes a key with the descendants of its own user, and returns those. The key `in_use` stays with what it has created.
+    ///
+    /// # Errors
+    /// As [`revoke`](Self::revoke).
+    pub async fn revoke_with_own_descendants(
+        &self,
+        id: KeyId,
+        in_use: Option<KeyId>,
+    ) -> Result<Vec<KeyInfo>, AccessError> {
+        self.ask(|reply| AccessMessage::RevokeWithOwnDescendants { id, in_use, reply })
+            .await
     }
 
     /// Revokes a key with its descendants, or the descendants of a user. A dry run only lists them.

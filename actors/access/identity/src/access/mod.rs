@@ -142,13 +142,16 @@ impl Actor for AccessActor {
         match message {
             AccessMessage::CreateKey { new, by, reply } => reply.send(self.create_key(new, by).await),
             AccessMessage::RevokeKey { id, reply } => reply.send(self.revoke_key(id).await),
+            AccessMessage::RevokeWithOwnDescendants { id, in_use, reply } => {
+                reply.send(self.revoke_with_own_descendants(id, in_use).await);
+            }
             AccessMessage::RevokeDescendants {
                 query,
                 is_dry_run: true,
                 reply,
             } => {
                 self.catch_up().await?;
-                reply.send(Ok(self.state.plan_revocation(&query, clock::now())));
+                reply.send(Ok(self.state.preview_revocation(&query, clock::now())));
             }
             AccessMessage::RevokeDescendants { query, reply, .. } => {
                 reply.send(self.revoke_descendants(&query).await)

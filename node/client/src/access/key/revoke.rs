@@ -21,8 +21,8 @@ pub struct RevokeArgs {
     /// user has created for others.
     #[arg(id = "which", value_name = "KEY")]
     key: String,
-    /// Also revoke the keys and connected clients that were created with this key, or with one of those. Lists them and asks
-    /// first.
+    /// Revoke all keys and connected clients that were created with this key or with one of those, also those of other users
+    /// and programs. Lists them and asks first.
     ///
     /// The key that runs the command stays, and so does the last administrator key. A key from before release 0.6 records only
     /// the name of its creator, so it is listed and stays.
@@ -31,17 +31,23 @@ pub struct RevokeArgs {
     /// Revoke only the descendants that were created since this time (2026-12-01T00:00:00Z) or within this period (such as 2d).
     #[arg(long, value_name = "TIME", value_parser = moment, requires = "descendants")]
     since: Option<Timestamp>,
-    /// Skip the confirmation prompt of --descendants. Without it and without a terminal, the command only lists.
-    #[arg(long, short = 'y', requires = "descendants")]
+    /// Leave the keys that were created with this key valid, because it has not leaked.
+    #[arg(long, conflicts_with = "descendants")]
+    keep_descendants: bool,
+    /// Do not ask before other keys are revoked. Without it and without a terminal, --descendants only lists.
+    #[arg(long, short = 'y')]
     yes: bool,
 }
 
 pub(super) async fn run(client: &Client, args: RevokeArgs, output: Output) -> Result<(), CliError> {
-    let key = args.key;
+    let key = &args.key;
     let unknown = format!("no key has the name or ID {key:?}; see `troupe key list`");
-    let id = find(&all_keys(client).await?, &key)?;
+    let id = find(&all_keys(client).await?, key)?;
     if !args.descendants {
-        let answer = client.delete(&["keys", &id]).await;
+        let is_decided =
+            args.keep_descendants || args.yes || confirm_own_descendants(client, &id, output).await?;
+        let choice = is_decided.then(|| ("keep_descendants", args.keep_descendants.to_string()));
+        let answer = client.delete_with(&["keys", &id], choice.as_slice()).await;
         let answer = answer.map_err(|error| error.with_detail(Code::KeyNotFound, unknown))?;
         return output.show(answer, |_: Value| format!("revoked {key}"));
     }
@@ -88,6 +94,37 @@ pub(super) async fn run(client: &Client, args: RevokeArgs, output: Output) -> Re
         );
     }
     Ok(())
+}
+
+/// Shows a person at a terminal which keys end with this one. Returns whether the person has agreed to that.
+async fn confirm_own_descendants(client: &Client, id: &str, output: Output) -> Result<bool, CliError> {
+    let Some(id) = id.parse().ok().filter(|_| has_terminal()) else {
+        return Ok(false);
+    };
+    let request = NewKeyRevocation {
+        key: Some(id),
+        dry_run: true,
+        ..NewKeyRevocation::default()
+    };
+    // A restricted key gets no preview, and the revocation reports every other fault itself.
+    let Ok(plan) = send(client, &request).await else {
+        return Ok(false);
+    };
+    let plan: KeyRevocation =
+        serde_json::from_value(plan).map_err(|error| CliError::unknown_format(&error))?;
+    if plan.own.is_empty() {
+        return Ok(false);
+    }
+    let ending = KeyRevocation {
+        revoked: plan.own,
+        ..KeyRevocation::default()
+    };
+    output.note(&format!(
+        "These were created with the key, and end with it; --keep-descendants leaves them.\n{}",
+        describe(ending, "to revoke")
+    ));
+    ask_yes("Revoke the key and these?")?;
+    Ok(true)
 }
 
 async fn send(client: &Client, request: &NewKeyRevocation) -> Result<Value, CliError> {

@@ -54,8 +54,7 @@ pub enum ClientCommand {
     /// the data folder; the entry contains only its ID. After you revoke or rotate the key, run this command again. With --key,
     /// the file contains the key itself. After `troupe login`, --key is required.
     ///
-    /// If the key cannot be created, for example because the node is not running, the entry uses the administrator key. An
-    /// existing entry keeps its key; to give it its own, remove the entry and add it again.
+    /// The node must be running, because it creates the key. An existing entry keeps its key, or gets one if it has none.
     Add(AddArgs),
     /// Disconnect a client: remove Troupe from the client's configuration file, and revoke the client's own API key.
     Remove(RemoveArgs),
@@ -296,34 +295,29 @@ async fn user_of_entry(
     Ok(me["user"].as_str().map(str::to_owned))
 }
 
-/// The client's own key, which is created if necessary. Without one, the client uses the administrator key.
+/// The client's own key, which is created if necessary. `None` only if the entry will not be written.
 async fn key_for(
     target: &Target,
     args: &AddArgs,
     existing: Option<&Value>,
     output: Output,
 ) -> Result<Option<KeyId>, CliError> {
-    let client = args.client.name();
     let old_key = existing.and_then(entry::own_key);
-    let reason = match old_key {
-        Some(id) if !client_key::is_lost(target, id).await => return Ok(old_key),
-        _ if existing.is_some_and(|entry| !entry::starts_troupe(entry)) => return Ok(None), // the write fails
-        None if existing.is_some() => "an existing entry gets no new key".to_owned(),
+    match old_key {
+        Some(id) if !client_key::is_lost(target, id).await => Ok(old_key),
+        _ if existing.is_some_and(|entry| !entry::starts_troupe(entry)) => Ok(None), // the write fails
         _ if args.edit.dry_run => {
             output.note("note: without --dry-run, the entry also gets its own API key");
-            return Ok(None);
+            Ok(None)
         }
-        _ => match client_key::create(target, &client, &entry_name(args)?).await {
-            // The command also works without a running node.
-            Err(error) if old_key.is_none() => error.to_string(),
-            created => return created.map(Some),
+        _ => match client_key::create(target, &args.client.name(), &entry_name(args)?).await {
+            Err(CliError::NoNode(reason)) => Err(CliError::NoNode(format!(
+                "{} was not connected, because only a running node can create its key: {reason}",
+                args.client.profile().title
+            ))),
+            created => created.map(Some),
         },
-    };
-    output.note(&format!(
-        "note: the client uses the administrator key ({reason}). To give it its own key, run `troupe client remove \
-         {client}` and add it again"
-    ));
-    Ok(None)
+    }
 }
 
 async fn remove(target: &Target, args: &RemoveArgs, output: Output) -> Result<ExitCode, CliError> {

@@ -4,10 +4,10 @@
 use std::{fs, path::Path};
 
 use serde::{Deserialize, Serialize};
-use url::{Host, Url};
+use url::Url;
 
 use crate::Target;
-use crate::client::certain_folder;
+use crate::client::{address::is_safe_for_key, certain_folder};
 
 /// File in the data folder with the addresses of the other nodes.
 pub const MEMBERS_FILE: &str = "members.json";
@@ -45,16 +45,7 @@ pub fn target_of(target: &Target, turn: usize) -> Target {
 
 /// Whether a key may be sent to this address, which the user has not named: only with TLS, or within this machine.
 fn may_get_key(url: &str) -> bool {
-    let Ok(url) = Url::parse(url) else {
-        return false;
-    };
-    let is_here = match url.host() {
-        Some(Host::Domain(name)) => name == "localhost",
-        Some(Host::Ipv4(address)) => address.is_loopback(),
-        Some(Host::Ipv6(address)) => address.to_canonical().is_loopback(),
-        None => false,
-    };
-    url.scheme() == "https" || (url.scheme() == "http" && is_here)
+    Url::parse(url).is_ok_and(|url| is_safe_for_key(&url))
 }
 
 fn read(folder: &Path) -> Vec<String> {

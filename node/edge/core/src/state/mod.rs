@@ -207,7 +207,7 @@ impl EdgeState {
             return Some("the node is stopping");
         }
         if self.cluster.is_out_of_date() {
-            return Some(OUT_OF_DATE);
+            return Some(self.out_of_date_reason());
         }
         if self.cluster.cut().is_some() {
             return Some("the node cannot reach a part of the cluster; other nodes serve in its place");
@@ -216,6 +216,15 @@ impl EdgeState {
             StoreError::DiskFull { .. } => "the disk is full; the node restarts after space is freed",
             _ => "a write to the disk failed; the node is restarting",
         })
+    }
+
+    /// Why a node that is out of date refuses callers. Short enough for the close frame of a WebSocket.
+    pub(crate) fn out_of_date_reason(&self) -> &'static str {
+        if self.cluster.has_met_majority() {
+            "the node has been cut off from the majority of its cluster for too long (cluster.isolation_ms_max)"
+        } else {
+            "the node has not reached the majority of its cluster since its start"
+        }
     }
 
     /// Whether all parts have started, on a state that the cluster has agreed on. Later restarts of a part do not matter.
@@ -362,7 +371,3 @@ impl Drop for LiveClient {
         self.0.fetch_sub(1, Ordering::Relaxed);
     }
 }
-
-/// Why a node refuses callers. Short enough for the close frame of a WebSocket.
-pub const OUT_OF_DATE: &str =
-    "the node has been cut off from the majority of its cluster for too long (cluster.isolation_ms_max)";

@@ -5,7 +5,7 @@ use troupe_connections::upstream::is_secret_of_owner;
 use troupe_edge::{ApiError, ApiJson, ApiResult, Caller};
 use troupe_identity::access::{AccessError, DescendantsQuery, KeyAncestor};
 use troupe_protocol::{
-    access::{KeyId, KeyRevocation, NewKeyRevocation, Role, UserId},
+    access::{KeyId, KeyInfo, KeyRevocation, NewKeyRevocation, Role, UserId, listed},
     error::Code,
     text::{counted, quoted},
 };
@@ -76,12 +76,38 @@ async fn revoke_descendants(
     let revocation = state.access.revoke_descendants(query, false).await;
     audited.ended(&revocation);
     let revocation = revocation?;
-    let owners: Vec<String> = revocation.revoked.iter().map(|key| key.id.to_string()).collect();
-    server_accounts::remove(&state, |secret| {
+    remove_accounts(&state, revocation.revoked.iter().map(|key| key.id).collect()).await?;
+    Ok(Json(revocation))
+}
+
+/// Removes the accounts at servers that revoked keys without a user had.
+pub(super) async fn remove_accounts(state: &ApiState, keys: Vec<KeyId>) -> ApiResult<()> {
+    let owners: Vec<String> = keys.iter().map(KeyId::to_string).collect();
+    server_accounts::remove(state, |secret| {
         owners.iter().any(|owner| is_secret_of_owner(secret, owner))
     })
     .await?;
-    Ok(Json(revocation))
+    Ok(())
+}
+
+/// A key that revokes itself may have leaked, or may have just created its successor. Only the caller knows which.
+pub(super) async fn refuse_lockout(state: &ApiState, caller: &Caller, id: KeyId) -> ApiResult<()> {
+    let query = query_for(state, &caller.principal, KeyAncestor::Key(id));
+    let plan = state.access.revoke_descendants(query, true).await?;
+    let successors = plan
+        .own
+        .iter()
+        .filter(|key| key.user.is_some() && key.grant.is_none());
+    let names: Vec<&str> = successors.map(|key| key.name.as_str()).collect();
+    if names.is_empty() {
+        return Ok(());
+    }
+    let detail = format!(
+        "nothing was revoked, because you would also lose the keys that were created with this key: {}. To keep one, revoke \
+         with that key. To end them all, run `troupe key revoke {id} --yes`, or send `keep_descendants=false`",
+        listed(&names)
+    );
+    Err(ApiError::new(Code::InvalidField, detail))
 }
 
 /// The user with this name, or else with this ID, which a removed user has left in the keys.
@@ -103,9 +129,24 @@ fn user_id(state: &ApiState, name: &str) -> Result<UserId, AccessError> {
     )
 }
 
-/// The warnings about the descendants of a key that was just revoked.
-pub(super) async fn of_revoked_key(state: &ApiState, caller: &Caller, id: KeyId) -> Vec<String> {
-    warnings(state, caller, KeyAncestor::Key(id)).await
+/// The warnings about the descendants of a key that was just revoked: those that `ended` with it, and those that stay.
+pub(super) async fn of_revoked_key(
+    state: &ApiState,
+    caller: &Caller,
+    id: KeyId,
+    ended: &[KeyInfo],
+) -> Vec<String> {
+    let mut all = Vec::new();
+    if !ended.is_empty() {
+        let names: Vec<&str> = ended.iter().map(|key| key.name.as_str()).collect();
+        all.push(format!(
+            "these keys and clients were created with this key, and are revoked too: {}. Give those that you still need a new \
+             key, for example with `troupe client add`",
+            listed(&names)
+        ));
+    }
+    all.extend(warnings(state, caller, KeyAncestor::Key(id)).await);
+    all
 }
 
 /// The warnings about the descendants of a user who leaves, or loses a role.

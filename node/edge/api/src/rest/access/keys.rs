@@ -3,7 +3,7 @@
 use axum::{Extension, Json, extract::State, response::IntoResponse};
 use http::{HeaderMap, StatusCode};
 use secrecy::ExposeSecret;
-use troupe_connections::upstream::is_secret_of_owner;
+use serde::Deserialize;
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_identity::access::AccessError;
 use troupe_protocol::{
@@ -11,9 +11,10 @@ use troupe_protocol::{
     api::{CreatedKey, Page, PageQuery},
     error::Code,
 };
+use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use crate::rest::servers::server_accounts;
+use super::key_descendants;
 use crate::state::ApiState;
 use crate::status::findings::ChangeWarnings;
 
@@ -114,34 +115,56 @@ pub(super) fn check_evasion(state: &ApiState, caller: &Caller, new_name: &str) -
     }
 }
 
-/// Revokes an API key and ends its sessions. Users can revoke their own keys. The keys that were created with it stay
-/// valid, and warnings name them; `POST /api/v1/key-revocations` ends them too.
+/// What a revocation does with the descendants of the key's own user.
+#[derive(Debug, Default, Deserialize, IntoParams)]
+#[serde(default, deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+struct RevocationQuery {
+    /// Leave the keys that were created with this key valid. Default: false. Required if a key revokes itself and its user has
+    /// created other keys with it.
+    keep_descendants: Option<bool>,
+}
+
+/// Revokes an API key and ends its sessions. Users can revoke their own keys. The keys and clients that were created with it for
+/// the same user end too, except the key of this request with its descendants, and the last administrator key. Warnings name the
+/// descendants that end and those that stay; `POST /api/v1/key-revocations` ends all.
 #[utoipa::path(
-    delete, path = "/api/v1/keys/{id}", tag = "keys", params(("id" = KeyId, Path)),
+    delete, path = "/api/v1/keys/{id}", tag = "keys", params(("id" = KeyId, Path), RevocationQuery),
     responses((status = 204, description = "revoked"))
 )]
 async fn revoke_key(
     State(state): State<ApiState>,
     caller: Caller,
     ApiPath(id): ApiPath<String>,
+    ApiQuery(query): ApiQuery<RevocationQuery>,
 ) -> ApiResult<(Extension<ChangeWarnings>, StatusCode)> {
     let key = key_id(&id)?;
+    let in_use = caller.principal.key_id;
+    if query.keep_descendants.is_none() && in_use == Some(key) {
+        key_descendants::refuse_lockout(&state, &caller, key).await?;
+    }
     let known = state.access.keys_for(&caller.principal).into_iter();
     let known = known
         .map(|known| (known.id, known.name))
         .find(|(id, _)| *id == key);
     let is_theirs = known.is_some() || caller.principal.may(Role::Admin);
     let audited = state.auditing(&caller, "key.revoke", &known.map_or(id, |(_, name)| name));
-    let revoked = if is_theirs {
-        state.access.revoke(key).await
-    } else {
+    let revoked = if !is_theirs {
         Err(AccessError::NotFound { id: key })
+    } else if query.keep_descendants == Some(true) {
+        state.access.revoke(key).await.map(|_| Vec::new())
+    } else {
+        state.access.revoke_with_own_descendants(key, in_use).await
     };
     audited.ended(&revoked);
-    revoked?;
-    let cautions = super::key_descendants::of_revoked_key(&state, &caller, key).await;
-    // The accounts of a key without a user.
-    server_accounts::remove(&state, |secret| is_secret_of_owner(secret, &key.to_string())).await?;
+    let descendants = revoked?;
+    if !descendants.is_empty() {
+        let names: Vec<&str> = descendants.iter().map(|key| key.name.as_str()).collect();
+        state.record(&caller.principal, "key.revoke_descendants", &names.join(", "));
+    }
+    let cautions = key_descendants::of_revoked_key(&state, &caller, key, &descendants).await;
+    let ended = descendants.iter().map(|key| key.id).chain([key]);
+    key_descendants::remove_accounts(&state, ended.collect()).await?;
     Ok((Extension(ChangeWarnings(cautions)), StatusCode::NO_CONTENT))
 }
 

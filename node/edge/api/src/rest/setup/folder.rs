@@ -22,7 +22,7 @@ use troupe_store::replicated::WRITE_TIMEOUT;
 use crate::state::{ApiState, WeakApiState};
 use troupe_runtime::NoMessage;
 
-const SOURCE: &str = "node.setup_folder";
+const SOURCE: &str = troupe_setup::FOLDER_SOURCE;
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// After a failure: an OpenAPI document may become reachable.
 const TRY_AGAIN_AFTER: Duration = Duration::from_secs(15);
