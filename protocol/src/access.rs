@@ -35,7 +35,7 @@ mod via;
 pub use audit::{AuditEvent, AuditId, AuditOutcome, AuditPage, AuditPerson, AuditQuery, AuditVerification};
 pub use changes::{
     AccessChange, AccessDefault, AccessImpact, AccessMatrix, AccessRow, AffectedCalls, NewAccessDefault,
-    listed,
+    ServerAccess, listed,
 };
 pub use client_fit::ClientFit;
 pub use client_summary::ClientSummary;

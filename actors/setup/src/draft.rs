@@ -108,9 +108,11 @@ impl SetupDraft {
     /// Renames an object, but no reference to it. [`Self::change`] must follow, with the object under its new name.
     pub fn rename(&mut self, Rename { table, old, new }: &Rename) -> Result<(), DraftFailure> {
         match table.as_str() {
-            "servers" => self
-                .registry
-                .rename(&ServerName::new(old)?, &ServerName::new(new)?)?,
+            "servers" => {
+                self.registry
+                    .rename(&ServerName::new(old)?, &ServerName::new(new)?)?;
+                self.directory.rename_server(old, new);
+            }
             "users" => self.directory.rename_user(old, new)?,
             "groups" => {
                 self.directory.rename_group(old, new)?;
@@ -128,6 +130,7 @@ impl SetupDraft {
     /// Makes the changes, each after those that it depends on.
     pub fn change(&mut self, wanted: &Setup, pruned: &BTreeSet<ObjectId>, by: &str) -> Vec<FileFault> {
         let mut faults = Faults::default();
+        let former_rules = self.directory.rules();
         for name in names_in(pruned, "servers") {
             faults.note("servers", name, self.remove_server(name));
         }
@@ -169,14 +172,12 @@ impl SetupDraft {
         for name in names_in(pruned, "groups") {
             faults.note("groups", name, self.remove_group(name));
         }
-        let mut access = wanted
-            .access
-            .as_ref()
-            .unwrap_or(self.directory.access_default())
-            .clone();
-        // A later server with the name of a removed one counts as new, even if the files still name its owners.
+        let mut access = wanted.access.clone();
+        // A later server with the name of a removed one counts as new, even if the files still name its owners and callers.
         for name in names_in(pruned, "servers") {
-            access.open_servers.retain(|open| open != name);
+            if let Some(access) = &mut access {
+                access.open_servers.retain(|open| open != name);
+            }
             faults.note("servers", name, self.directory.forget_server(name));
         }
         for name in names_in(pruned, "virtual_servers") {
@@ -184,7 +185,8 @@ impl SetupDraft {
                 faults.note("virtual_servers", name, self.directory.forget_server(name));
             }
         }
-        faults.note("access", "", self.directory.put_default(&access));
+        let put = self.directory.put_default(access.as_ref(), &former_rules);
+        faults.note("access", "", put);
         if let Some(assistant) = &wanted.assistant {
             faults.note("assistant", "", self.models.put_settings(assistant));
         }

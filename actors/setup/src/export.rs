@@ -1,5 +1,6 @@
 //! The setup of the cluster as one file.
 
+use troupe_protocol::access::AccessDefault;
 use troupe_protocol::server::recipe::BUILTIN_CATALOG;
 use troupe_protocol::setup::{CatalogSetup, ExportedSetup, Setup};
 use troupe_runtime::Deadline;
@@ -31,7 +32,9 @@ impl Setups {
                     .entry(name.clone())
                     .and_modify(|server| server.enabled = None);
             }
-            setup.access.take_if(|access| !access.closed);
+            setup
+                .access
+                .take_if(|access| *access == AccessDefault::for_admins());
             setup
                 .assistant
                 .take_if(|assistant| *assistant == Default::default());

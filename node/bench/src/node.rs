@@ -141,6 +141,14 @@ impl BenchNode {
         Err(failed(&step)(text))
     }
 
+    /// Lets every user call the servers, without a rule whose cost would be measured.
+    pub async fn open_servers(&self) -> Result<(), BenchError> {
+        let open = serde_json::json!({ "closed": false });
+        self.send(Method::PUT, "/api/v1/access/default", Some(&open))
+            .await?;
+        Ok(())
+    }
+
     pub async fn register(&self, server: &Value) -> Result<(), BenchError> {
         self.send(Method::POST, "/api/v1/servers", Some(server)).await?;
         Ok(())

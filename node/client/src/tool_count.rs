@@ -20,7 +20,7 @@ pub(crate) async fn note_many_tools(client: &Client, output: Output) {
     if total > CLIENT_TOOLS_MAX {
         output.note(&format!(
             "note: Troupe has {total} tools, and some clients accept only {CLIENT_TOOLS_MAX}. With a key from \
-             `troupe key add NAME --tools-shown search`, a client sees two tools that find and call all others"
+             `troupe key add NAME --mine --tools-shown search`, a client sees two tools that find and call all others"
         ));
     }
 }

@@ -110,7 +110,16 @@ impl Bed {
         config.node.name = NameChoice::parse(if join.is_some() { "second" } else { "first" }).unwrap();
         config.edge.listen = "127.0.0.1:0".parse().unwrap();
         change(&mut config);
+        let is_first = join.is_none();
         let node = Node::start(config, join).await.unwrap();
+        // These tests are about routes and roles, so all callers get the servers.
+        if is_first {
+            let open = troupe_protocol::access::NewAccessDefault {
+                closed: false,
+                admins: false,
+            };
+            node.state.access.set_default(open).await.unwrap();
+        }
         let key = node.first_start.as_ref().unwrap().key.expose_secret().to_owned();
         let host = node.state.config.edge.listen.to_string();
         let port = services::edge::port(&node.state);

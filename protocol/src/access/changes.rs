@@ -9,22 +9,72 @@ use crate::text::escaped;
 /// Maximum number of names in one line. `--dry-run --json` prints all.
 const NAMES_SHOWN_MAX: usize = 20;
 
-/// Access to servers that have no allow rule.
+/// Whom a server serves, besides those whom its allow rules name.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum ServerAccess {
+    /// Every user, while the server has no allow rule.
+    Open,
+    /// Administrators, and the clients that they have connected.
+    Admins,
+    /// Nobody.
+    Closed,
+}
+
+impl ServerAccess {
+    /// Who may call such a server, in words.
+    pub fn describe(self) -> &'static str {
+        match self {
+            Self::Open => "every user",
+            Self::Admins => "administrators, their clients, and those whom an allow rule names",
+            Self::Closed => "only those whom an allow rule names",
+        }
+    }
+}
+
+/// Access to new servers.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct AccessDefault {
-    /// Whether such servers are closed to all callers. Otherwise they are open to all callers.
+    /// Whether a new server is closed to callers whom no allow rule names. Otherwise it is open to all callers until its
+    /// first allow rule.
     pub closed: bool,
-    /// Servers that were open when `closed` was turned on. They stay open while they have no allow rule.
+    /// With `closed`: whether a new server serves administrators and the clients that they connect.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub admins: bool,
+    /// Servers that were open when `closed` was turned on. They stay open until their first allow rule.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub open_servers: Vec<String>,
 }
 
-/// Request to close or open new servers by default.
+impl AccessDefault {
+    /// The default of a new cluster.
+    pub fn for_admins() -> Self {
+        Self {
+            closed: true,
+            admins: true,
+            open_servers: Vec::new(),
+        }
+    }
+
+    /// Whom a new server serves.
+    pub fn of_new_servers(&self) -> ServerAccess {
+        match (self.closed, self.admins) {
+            (false, _) => ServerAccess::Open,
+            (true, true) => ServerAccess::Admins,
+            (true, false) => ServerAccess::Closed,
+        }
+    }
+}
+
+/// Request to change the access to new servers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewAccessDefault {
-    /// Whether a new server is closed until an allow rule opens it.
+    /// Whether a new server is closed to callers whom no allow rule names.
     pub closed: bool,
+    /// With `closed`: whether a new server serves administrators and the clients that they connect.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub admins: bool,
 }
 
 /// A change of access rules to preview.

@@ -37,12 +37,11 @@ ulid_id!(
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum RuleEffect {
-    /// Allows calls. If a server has an allow rule, calls to the server that match no allow rule are denied.
+    /// Allows calls. The first allow rule of an open server closes it to all other calls.
     Allow,
     /// Denies calls, even if other rules allow them.
     Deny,
-    /// A person must approve each matching tool call. If the server has allow rules, the call must match one of them,
-    /// too.
+    /// A person must approve each matching tool call. The rule itself allows no call.
     Ask,
 }
 
@@ -272,8 +271,8 @@ pub struct AccessRule {
 
 /// Definition of an access rule.
 ///
-/// A deny rule overrides every allow rule. If a server has an allow rule, calls to the server that match no allow rule
-/// are denied.
+/// A deny rule overrides every allow rule. A new server serves administrators, their clients, and those whom an allow
+/// rule names.
 #[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct NewAccessRule {
@@ -287,8 +286,9 @@ pub struct NewAccessRule {
     /// Names of servers or virtual servers; `*` stands for any characters.
     pub servers: Vec<String>,
     /// The only servers and virtual servers that the callers may use. Requires the effect `deny`, and `*` as `servers`. The
-    /// rule then denies all other servers except `troupe`. It grants nothing, and an empty list leaves only `troupe`. Without a
-    /// `name`, the rule replaces the list that the same callers have.
+    /// rule then denies all other servers except `troupe`. An empty list leaves only `troupe`. Without a
+    /// `name`, the rule replaces the list that the same callers have. The API also adds an allow rule for the newly listed
+    /// servers that are closed to a user or group; in a setup file, write that rule yourself.
     pub except_servers: Option<Vec<String>>,
     /// Names of tools at these servers, as `TOOL` or `SERVER__TOOL`; `*` stands for any characters. Default: the whole
     /// server with its resources and prompts.
@@ -319,6 +319,25 @@ pub struct NewAccessRule {
 }
 
 impl NewAccessRule {
+    /// The note of an allow rule that was added with a list of the only servers.
+    pub const NOTE_OF_LIST: &str = "Granted with the list of the only servers";
+    /// The note of an allow rule that was added when a requested entry was installed.
+    pub const NOTE_OF_REQUEST: &str = "Granted with the requested installation";
+
+    /// An allow rule that Troupe adds for one caller. It is removed with a user.
+    pub fn grant(caller: RuleCaller, servers: Vec<String>, note: &str) -> Self {
+        Self {
+            note: note.to_owned(),
+            ..Self::new(RuleEffect::Allow, vec![caller], servers)
+        }
+    }
+
+    /// Whether [`Self::grant`] has made the rule.
+    pub fn is_grant(&self) -> bool {
+        self.effect == RuleEffect::Allow
+            && [Self::NOTE_OF_LIST, Self::NOTE_OF_REQUEST].contains(&self.note.as_str())
+    }
+
     /// Whether the rule closes this server to callers whom no allow rule covers.
     pub fn closes(&self, server: &str) -> bool {
         self.effect == RuleEffect::Allow && crate::pattern::matches_any(&self.servers, server)

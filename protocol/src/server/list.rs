@@ -111,7 +111,9 @@ pub struct ServerDetail {
     pub placement: Option<ServerPlacement>,
     /// What callers share, and the option that changes it; absent once someone has set `sharing`.
     pub sharing_note: Option<String>,
-    /// The same without the option.
+    /// Whom the server serves, besides those whom its allow rules name.
+    pub access: Option<crate::access::ServerAccess>,
+    /// `sharing_note` without the option.
     pub sharing_effect: Option<String>,
     /// In the response to a change: the number of personal accounts that were given for the former origin or program.
     pub accounts_disconnected: Option<u32>,

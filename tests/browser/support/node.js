@@ -126,6 +126,8 @@ export class TroupeNode {
     node.base = `http://127.0.0.1:${node.port}`;
     node.settings = await settings(node.base, node.clusterPort);
     await node.spawn();
+    // So that a test about something else need not share each of its servers. `reserveNewServers` undoes it.
+    if (!argv.includes("--join")) await node.send("PUT", "/api/v1/access/default", { closed: false });
     return node;
   }
 
@@ -147,6 +149,11 @@ export class TroupeNode {
 
   log() {
     return readFileSync(join(this.folder, "node.log"), "utf8");
+  }
+
+  /** Leaves new servers to administrators, as a new cluster does. */
+  reserveNewServers() {
+    return this.send("PUT", "/api/v1/access/default", { closed: true, admins: true });
   }
 
   /** Runs a troupe command against this node; returns its JSON output. */

@@ -169,6 +169,8 @@ async fn every_way_in_decides_alike() {
         .delete(&format!("/api/v1/access/rules/{allowed}"))
         .await
         .ok();
+    bed.add_rule(json!({ "effect": "allow", "callers": ["everyone"], "servers": ["ledger"] }))
+        .await;
     bed.add_rule(json!({ "effect": "deny", "callers": ["key:ada"], "servers": ["ledger"] }))
         .await;
     for way in WAYS {

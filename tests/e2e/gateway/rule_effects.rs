@@ -237,9 +237,21 @@ async fn commands_say_who_gains_and_who_loses() {
         &["denied", &id, "user:eve"],
     );
 
+    let removed = run(&node, &format!("access remove {id}")).await;
+    assert_says(
+        &removed,
+        &["user:eve loses at wiki: note", "key:admin gains at wiki"],
+    );
+    assert!(
+        !removed.contains("opens") && !removed.contains("user:bob"),
+        "{removed}"
+    );
+    assert!(rules(&node).await.is_empty());
+    run(&node, "access default admins").await;
+
     // `script` runs the command in a terminal.
     let line = format!(
-        "{} access remove {id} --data {}",
+        "{} access default open --data {}",
         binary::path().display(),
         node.data().display()
     );
@@ -257,12 +269,10 @@ async fn commands_say_who_gains_and_who_loses() {
         &String::from_utf8_lossy(&asked.stdout),
         &["opens wiki to every user", "[y/N]"],
     );
-    assert_eq!(rules(&node).await.len(), 1);
     assert_says(
-        &run(&node, &format!("access remove {id}")).await,
+        &run(&node, "access default open").await,
         &["opens wiki to every user", "user:bob"],
     );
-    assert!(rules(&node).await.is_empty());
 }
 
 #[tokio::test]
@@ -321,7 +331,7 @@ async fn new_servers_can_be_closed_by_default_on_all_nodes() {
     };
     assert_says(
         &add("new").await,
-        &["new is closed", "troupe access allow CALLERS new"],
+        &["new serves nobody", "troupe access allow CALLERS new"],
     );
     run(first, "access default closed").await;
     assert_eq!(note(second, &ada, "old", json!("kept")).await, 200);
@@ -336,7 +346,7 @@ async fn new_servers_can_be_closed_by_default_on_all_nodes() {
     );
     assert_eq!(note(second, &ada, "new", json!("allowed")).await, 200);
     run(first, "server remove old").await;
-    assert_says(&add("old").await, &["old is closed"]);
+    assert_says(&add("old").await, &["old serves nobody"]);
     assert_ne!(note(second, &ada, "old", json!("added again")).await, 200);
     assert_says(
         &run(first, "access default open").await,

@@ -1,7 +1,7 @@
 //! The examples of the manual work as they are written: a person can paste them.
 //!
 //! Each page runs on a machine of its own, in one shell and one empty folder. Unless the page starts its first node itself,
-//! it finds a node with the tutorial's server `time` and user `ada`. `PAGE=rules` runs one page.
+//! it finds a node with the tutorial's shared server `time` and user `ada`. `PAGE=rules` runs one page.
 //!
 //! | Block | Meaning |
 //! | --- | --- |

@@ -47,4 +47,5 @@ pub use rules::decision::{Decision, DecisionReason, Policy, PolicyRecords};
 pub use rules::handle::PolicyHandle;
 pub use rules::impact::{ImpactScope, impact_of};
 pub use rules::pinned::PinnedCaller;
+pub use rules::server_access::{ServerDefaults, upgrade_rule_id};
 pub use rules::server_callers::PermittedUse;

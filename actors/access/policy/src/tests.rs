@@ -96,6 +96,8 @@ fn team(rules: Vec<AccessRule>) -> Team {
             sees_claims: false,
             grant: None,
             consent: None,
+            acts_for: None,
+            sponsor: None,
         }],
         ..PolicyRecords::default()
     };

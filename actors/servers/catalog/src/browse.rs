@@ -358,6 +358,7 @@ impl Catalogs {
             .requests
             .decide(&entry, catalog, InstallRequestState::Rejected)
             .await?
+            .len()
         {
             0 => Err(CatalogError::EntryNotFound(format!(
                 "no request for {entry:?} is pending; see `troupe catalog requests`"

@@ -151,13 +151,13 @@ impl InstallRequests {
         Ok(request)
     }
 
-    /// Returns the number of requests that were pending.
+    /// Returns the identities of those whose requests were pending.
     pub(super) async fn decide(
         &self,
         entry: &str,
         catalog: Option<&str>,
         state: InstallRequestState,
-    ) -> Result<usize, CatalogError> {
+    ) -> Result<Vec<String>, CatalogError> {
         let mut pending = self.stored(&catalog.map(|catalog| format!("{catalog}/")).unwrap_or_default());
         pending.retain(|(_, stored)| stored.is_pending() && is_named(&stored.request.entry, entry));
         let names: BTreeSet<String> = pending
@@ -175,6 +175,6 @@ impl InstallRequests {
             self.tree.put(key, stored).await?;
         }
         self.count_pending();
-        Ok(pending.len())
+        Ok(pending.into_iter().map(|(_, stored)| stored.identity).collect())
     }
 }

@@ -138,6 +138,7 @@ impl RegistryView {
             cannot_allow_hosts: false,
             proposed_permissions: None,
             placement: None,
+            access: None,
             sharing_note: None,
             sharing_effect: None,
             accounts_disconnected: None,

@@ -25,6 +25,23 @@ const DELETED_PREFIX: &str = "deleted/";
 /// Up to this number of servers that change together, each has an event of its own.
 const TOLD_ONE_BY_ONE_MAX: usize = 8;
 
+/// The names of the stored servers that can be called: a mere entry of the registry is not a server yet. Blocks.
+///
+/// # Errors
+/// When the store cannot read.
+pub fn stored_servers(store: &Store) -> Result<BTreeSet<String>, StoreError> {
+    let tree: ReplicatedTree<StoredRecord> = store.replicated(TREE, SCHEMA_VERSION, LIFE_CYCLE);
+    let mut names = BTreeSet::new();
+    for record in tree.scan_prefix(SERVER_PREFIX) {
+        if let StoredRecord::Server(head) = record?.1
+            && head.operation.transport.is_some()
+        {
+            names.insert(head.name.to_string());
+        }
+    }
+    Ok(names)
+}
+
 /// What has changed since the state was as it was given.
 #[derive(Default)]
 pub(super) struct StoredChanges {

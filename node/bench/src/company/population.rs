@@ -46,6 +46,7 @@ impl Population {
         url: &str,
         progress: Progress<'_>,
     ) -> Result<Self, BenchError> {
+        node.open_servers().await?;
         progress(&format!("registering {} servers", args.servers));
         let program = program()?;
         let arguments = fixture_arguments(Transport::Stdio, Era::Legacy);

@@ -52,6 +52,7 @@ pub async fn measure(
     progress("token: an access token and a key");
     let fixture = HttpFixture::start(Era::Modern).await?;
     let node = BenchNode::start(NodeSetup::new(folder, "token")?).await?;
+    node.open_servers().await?;
     node.register(&json!({ "name": SERVER, "url": fixture.url }))
         .await?;
     node.send(Method::POST, "/api/v1/users", Some(&json!({ "name": "ada" })))

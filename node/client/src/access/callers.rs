@@ -39,6 +39,24 @@ impl CallerList {
     }
 }
 
+/// Refuses a user, group or key that does not exist.
+pub(super) async fn check_known(client: &Client, callers: &[RuleCaller]) -> Result<(), CliError> {
+    for caller in callers {
+        let (list, command, name) = match caller {
+            RuleCaller::User(name) => ("users", "user", name),
+            RuleCaller::Group(name) => ("groups", "group", name),
+            RuleCaller::Key(name) => ("keys", "key", name),
+            RuleCaller::Everyone | RuleCaller::Role(_) | RuleCaller::Client(_) => continue,
+        };
+        if !has_name(client, list, name).await? {
+            return Err(CliError::Usage(format!(
+                "{caller} does not exist; see `troupe {command} list`"
+            )));
+        }
+    }
+    Ok(())
+}
+
 async fn only_caller_named(client: &Client, name: &str) -> Result<RuleCaller, CliError> {
     let candidates = [
         ("users", RuleCaller::User(name.to_owned())),

@@ -2,10 +2,8 @@
 
 use serde_json::json;
 use troupe_protocol::{
-    access::{
-        AccessChange, AccessDefault, AccessImpact, AccessRule, NewAccessRule, RuleCaller, RuleEffect, listed,
-    },
-    api::{PAGE_ITEMS_MAX, Page, WARNING_CHARS_MAX},
+    access::{AccessChange, AccessDefault, AccessImpact, NewAccessRule, RuleCaller, RuleEffect},
+    api::WARNING_CHARS_MAX,
     text::shortened,
 };
 
@@ -115,29 +113,4 @@ pub async fn read_default(client: &Client) -> AccessDefault {
     answer
         .and_then(|answer| serde_json::from_value(answer).ok())
         .unwrap_or_default()
-}
-
-/// Prints how to open those of these new servers that are closed by default.
-pub async fn note_closed(client: &Client, mut servers: Vec<String>, output: Output) {
-    let default = read_default(client).await;
-    if !default.closed {
-        return;
-    }
-    let rules = client
-        .get(&["access", "rules"], &[("limit", PAGE_ITEMS_MAX.to_string())])
-        .await
-        .ok();
-    let rules: Option<Page<AccessRule>> = rules.and_then(|rules| serde_json::from_value(rules).ok());
-    let rules = rules.map(|page| page.items).unwrap_or_default();
-    let is_closed_by_rule = |server: &str| rules.iter().any(|rule| rule.definition.closes(server));
-    servers.retain(|server| !default.open_servers.contains(server) && !is_closed_by_rule(server));
-    let (verb, name) = match servers.as_slice() {
-        [] => return,
-        [name] => ("is", name.as_str()),
-        _ => ("are", "SERVER"),
-    };
-    output.note(&format!(
-        "{} {verb} closed to every user, because new servers are closed by default; to allow calls, run `troupe access allow CALLERS {name}`",
-        listed(&servers)
-    ));
 }

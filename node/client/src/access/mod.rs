@@ -35,22 +35,23 @@ mod matrix;
 mod personal_data;
 mod rule_texts;
 mod server_callers;
+mod share;
 pub mod user;
 mod user_show;
 
 use crate::Readers;
 use callers::CallerList;
 use impact::ChangePreview;
-pub use impact::note_closed;
 use rule_texts::{describe, describe_default, explained};
+pub use share::ShareArgs;
 pub use troupe_protocol::access::listed;
 
 #[derive(Debug, Subcommand)]
 pub enum AccessCommand {
     /// Leave a user or group only these servers. Other callers are not affected.
     ///
-    /// This adds one deny rule for all other servers, also later ones, and replaces the list that the same callers have. It
-    /// grants nothing: a listed server that other rules close stays closed. The built-in server `troupe` stays open, with the
+    /// This adds one deny rule for all other servers, also later ones, and replaces the list that the same callers have. Newly
+    /// listed servers that are closed to the user or group get an allow rule. The built-in server `troupe` stays open, with the
     /// documents and chats. To lift the list, remove its rule with `troupe access remove`.
     Only {
         /// A user or group, as NAME, user:NAME or group:NAME.
@@ -69,8 +70,8 @@ pub enum AccessCommand {
     },
     /// Add a rule that allows calls.
     ///
-    /// A server without allow rules is open to every user, unless `troupe access default` closes it. Once a server has
-    /// an allow rule, only calls that match an allow rule are permitted. A deny rule overrides every allow rule.
+    /// A new server serves only administrators and the clients that they connect; an allow rule adds others. The first
+    /// allow rule of an open server closes it to all other calls. A deny rule overrides every allow rule.
     Allow(RuleArgs),
     /// Add a rule that denies calls. A deny rule overrides every allow rule.
     Deny(RuleArgs),
@@ -78,7 +79,7 @@ pub enum AccessCommand {
     ///
     /// Approvers decide with `troupe approval` or in the web UI.
     ///
-    /// An ask rule does not allow calls: if the server has allow rules, the call must match one of them, too. A call needs
+    /// An ask rule does not allow calls: the caller needs access to the server, too. A call needs
     /// one approver of each ask rule that covers it; a person who is an approver of several rules approves for all of them.
     ///
     /// A call waits for 30 seconds, or in the chat for three quarters of `conversation.turn_timeout_ms`. After a later
@@ -116,17 +117,17 @@ pub enum AccessCommand {
     List,
     /// Remove an access rule.
     ///
-    /// Removing a server's last allow rule opens the server to every user, unless the server is closed by default.
+    /// A server stays closed to users when its last allow rule is removed.
     Remove {
         /// Name or ID of the rule; see `troupe access list`.
         id: String,
         #[command(flatten)]
         opening: OpeningArgs,
     },
-    /// Show or set whether new servers are open to every user, or closed until an allow rule opens them.
+    /// Show or set whom new servers serve without an allow rule.
     ///
-    /// The setting applies to all nodes. Closing changes nothing for the servers that exist. A server that is removed and
-    /// added again is new.
+    /// The setting applies to all nodes. `open` also opens the servers that have no allow rule; the other values leave open
+    /// servers open. A server that is removed and added again is new.
     Default {
         /// Access to new servers [default: show the setting].
         access: Option<DefaultAccess>,
@@ -148,9 +149,11 @@ pub enum AccessCommand {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum DefaultAccess {
-    /// Every user may call a server that has no allow rule.
+    /// Administrators and the clients that they connect. A new cluster has this value.
+    Admins,
+    /// Every user, until the server's first allow rule.
     Open,
-    /// No user may call a new server until it has an allow rule.
+    /// Nobody, not even an administrator.
     Closed,
 }
 
@@ -284,16 +287,8 @@ pub async fn run(
             let limit = ("limit", PAGE_ITEMS_MAX.to_string());
             let rules = client.get(&["access", "rules"], &[limit]).await?;
             let default = impact::read_default(client).await;
-            output.show(rules, |page: Page<AccessRule>| {
-                if page.items.is_empty() && default.closed {
-                    "no access rules".to_owned()
-                } else {
-                    describe(page.items)
-                }
-            })?;
-            if default.closed {
-                output.note(&describe_default(default));
-            }
+            output.show(rules, |page: Page<AccessRule>| describe(page.items))?;
+            output.note(&describe_default(default));
         }
         AccessCommand::Remove { id, opening } => remove(client, id, opening, output).await?,
         AccessCommand::Default { access: None, .. } => {
@@ -304,7 +299,8 @@ pub async fn run(
             opening,
         } => {
             let new = NewAccessDefault {
-                closed: access == DefaultAccess::Closed,
+                closed: access != DefaultAccess::Open,
+                admins: access == DefaultAccess::Admins,
             };
             let preview =
                 ChangePreview::of(client, &AccessChange::Default(new), opening.dry_run, output).await?;

@@ -1,14 +1,18 @@
 //! Access rules, the default for new servers, and explanations as text.
 
 use troupe_protocol::access::{
-    AccessDefault, AccessExplanation, AccessRule, RuleEffect, ToolAnnotation, listed,
+    AccessDefault, AccessExplanation, AccessRule, RuleEffect, ServerAccess, ToolAnnotation, listed,
 };
 use troupe_protocol::time::Timestamp;
 
 use crate::output::{Table, or_dash};
 
 pub(super) fn describe_default(default: AccessDefault) -> String {
-    let closed = "new servers are closed until an allow rule opens them";
+    let closed = if default.of_new_servers() == ServerAccess::Admins {
+        "new servers serve only administrators and their clients, until an allow rule adds others"
+    } else {
+        "new servers are closed until an allow rule opens them"
+    };
     match (default.closed, default.open_servers.is_empty()) {
         (false, _) => "new servers are open to every user until they have an allow rule".to_owned(),
         (true, true) => closed.to_owned(),
@@ -95,5 +99,5 @@ pub(super) fn describe(rules: Vec<AccessRule>) -> String {
             })),
         ]);
     }
-    table.or("no access rules: every user may call every tool")
+    table.or("no access rules")
 }

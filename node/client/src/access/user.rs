@@ -11,7 +11,7 @@ use troupe_protocol::{
     time::Timestamp,
 };
 
-use super::impact::BUILTIN_SERVER_STAYS;
+use super::impact::{BUILTIN_SERVER_STAYS, read_default};
 use super::key::{all_keys, note_container, role};
 use super::personal_data;
 use crate::client::Client;
@@ -40,7 +40,7 @@ pub enum UserCommand {
         /// Issuer URL of the account's identity provider [default: the only provider].
         #[arg(long, value_name = "URL", requires = "account")]
         issuer: Option<String>,
-        /// Leave the user only these servers or virtual servers, as `troupe access only` does; comma-separated.
+        /// Give the user these servers or virtual servers, and no others, as `troupe access only` does; comma-separated.
         #[arg(long, value_name = "SERVERS", value_delimiter = ',')]
         only: Option<Vec<String>>,
         /// End of the user's access, as for `troupe user until`.
@@ -119,7 +119,7 @@ pub enum UserCommand {
     },
     /// Remove a user, and the user's keys, sessions and accounts at servers.
     ///
-    /// A user that access rules name cannot be removed; remove the rules first. The user's own list of `troupe access only` goes with the user. A person with an account of an identity
+    /// A user that access rules name cannot be removed; remove the rules first. The user's own list of `troupe access only`, and what it has granted, goes with the user. A person with an account of an identity
     /// provider can sign in again, unless you deactivate the user before the removal.
     Remove {
         /// Name of the user.
@@ -267,6 +267,13 @@ async fn add(client: &Client, new: &NewUser, output: Output) -> Result<(), CliEr
     } else {
         output.note(&format!(
             "create a key with `troupe key add NAME --user {name}`, or a sign-in link with `troupe user invite {name}`"
+        ));
+    }
+    if new.only_servers.is_none() && new.role != Role::Admin && read_default(client).await.closed {
+        output.note(&format!(
+            "{} may use only the servers that are shared; to share one, run `troupe access allow {} SERVER`",
+            new.name,
+            quoted(&format!("user:{}", new.name))
         ));
     }
     Ok(())

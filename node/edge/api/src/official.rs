@@ -18,6 +18,7 @@ use serde::Deserialize;
 use troupe_edge::Caller;
 use troupe_edge::extract::{ApiPath, ApiQuery};
 use troupe_edge::problem::{ApiResult, PROBLEM_JSON};
+use troupe_policy::{Action, DecisionReason};
 use troupe_protocol::{
     error::{Code, Problem},
     server::{
@@ -93,14 +94,26 @@ fn key_header() -> KeyValueInput {
     }
 }
 
-/// Whether the caller may see the versions of this name: those of a server of which the caller may use something.
+/// Whether the caller may see the versions of this name: those of a server of which the caller may use something, or of a mere
+/// entry that no rule hides.
 fn shows(state: &ApiState, caller: &Caller, manifest_name: &str) -> bool {
     if state.upstreams.gate().permits_everything(&caller.principal) {
         return true;
     }
     let view = state.registry.view();
     let mut servers = view.named(manifest_name).peekable();
-    servers.peek().is_none() || servers.any(|server| state.shows_server(&caller.principal, server.as_str()))
+    let policy = state.access.policy().load();
+    let is_mere_entry = |name: &str| {
+        let decision = policy.decide(&policy.caller(&caller.principal), name, &Action::Anything);
+        decision.reason == DecisionReason::AdminsOnly
+            && view
+                .entry(name)
+                .is_some_and(|entry| entry.operation.transport.is_none())
+    };
+    servers.peek().is_none()
+        || servers.any(|server| {
+            state.shows_server(&caller.principal, server.as_str()) || is_mere_entry(server.as_str())
+        })
 }
 
 fn check_shown(state: &ApiState, caller: &Caller, manifest_name: &str) -> ApiResult<()> {

@@ -22,7 +22,7 @@ pub struct Traffic<'a> {
     clients: BTreeMap<&'a str, Vec<Client>>,
 }
 
-/// Creates the callers with their keys, and the rule that requires approval.
+/// Creates the callers with their keys, shares the servers with them, and adds the rule that requires approval.
 pub async fn prepare<'a>(
     nodes: &Nodes<'_>,
     admin: &Client,
@@ -42,6 +42,18 @@ pub async fn prepare<'a>(
             entry.insert(of_nodes.collect::<Result<Vec<_>, _>>()?);
         }
     }
+    let servers: Vec<&str> = examples
+        .servers
+        .iter()
+        .map(|server| server.name.as_str())
+        .collect();
+    let shared = json!({
+        "effect": "allow",
+        "callers": ["everyone"],
+        "servers": servers,
+        "note": "Example: every user may call these servers",
+    });
+    admin.post(&["access", "rules"], &shared).await?;
     let rule = json!({
         "effect": "ask",
         "callers": [format!("user:{}", held.caller)],

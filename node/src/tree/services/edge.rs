@@ -15,7 +15,7 @@ use troupe_connections::upstream::UpstreamsHandle;
 use troupe_edge::certificates::{self, CertificateFiles, CertificateStore};
 use troupe_edge::port::{LazyRouter, Port, actor::ListenerActor, listener::ConnectionLimits, peers};
 use troupe_edge::{EdgeState, audited::LoggedReads, state::EdgeHandles};
-use troupe_edge_api::rest::setup;
+use troupe_edge_api::rest::{access, setup};
 use troupe_edge_api::status::{
     offer_to_history, own_warnings, serve_settings, serve_withdrawals, unencrypted_warning,
 };
@@ -172,6 +172,7 @@ pub(super) fn children(
         peers,
         edge,
     ];
+    children.push(access::upgrade_child(state, top.child("access_upgrade")));
     children.extend(setup::folder_child(state, top.child("setup_folder")));
     children
 }

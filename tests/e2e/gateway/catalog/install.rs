@@ -333,7 +333,18 @@ async fn a_user_learns_when_a_request_is_needed() {
             .await
             .contains("already installed")
     );
-    run(&node, "catalog install greeter").await.ok();
+    for line in ["access default admins", "key add support", "key add other"] {
+        run(&node, line).await.ok();
+    }
+    run(&node, "catalog install greeter --share key:support")
+        .await
+        .ok();
+    for (key, decision) in [("sales", "allowed"), ("support", "allowed"), ("other", "denied")] {
+        let explained = run(&node, &format!("access explain key:{key} greeter"))
+            .await
+            .ok();
+        assert!(explained.starts_with(decision), "{key}: {explained}");
+    }
     assert_has(
         &super::printed(&node, &request).await,
         &["already installed as greeter"],

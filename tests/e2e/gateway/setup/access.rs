@@ -121,7 +121,7 @@ async fn a_rule_is_edited_by_its_name_and_an_ended_allow_rule_opens_nothing() {
     })
     .await;
     node.cli(&["access", "remove", "sales-crm", "--yes"]).await.ok();
-    assert!(may_call().await);
+    assert!(!may_call().await, "the server stays closed without its rule");
 }
 
 #[tokio::test]

@@ -155,8 +155,8 @@ async fn prune_removes_only_the_objects_of_its_source() {
     assert_eq!(
         export(&node)
             .await
-            .replace(NEW_CLUSTER, "")
             .split_whitespace()
+            .filter(|word| !NEW_CLUSTER.split_whitespace().any(|other| other == *word))
             .collect::<Vec<_>>(),
         ["[users.bob]", "[users.by-hand]", "[users.of-other]"]
     );

@@ -23,8 +23,8 @@ use troupe_tests::cli::Printed;
 
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// The export of a new cluster.
-const NEW_CLUSTER: &str = "[catalogs.builtin]\nbuiltin = true";
+/// The export of a new cluster, whose default the harness has opened.
+const NEW_CLUSTER: &str = "[access]\nclosed = false\n\n[catalogs.builtin]\nbuiltin = true";
 
 /// A server, and a group with a member who alone may use it.
 fn company() -> String {

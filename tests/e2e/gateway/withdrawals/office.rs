@@ -44,7 +44,11 @@ impl Person {
 
 impl Office {
     pub async fn start() -> Option<Self> {
-        let options = NodeOptions::default()
+        Self::start_with(NodeOptions::default()).await
+    }
+
+    pub async fn start_with(options: NodeOptions) -> Option<Self> {
+        let options = options
             .environment("TROUPE_OAUTH_OWN_SERVER", "on")
             .environment("TROUPE_OAUTH_OPERATORS", "Operators")
             .environment("TROUPE_OAUTH_RULE_CLAIMS", "department");

@@ -61,14 +61,14 @@ async fn assert_rules_warn_with_and_without_a_preview(node: &Node) {
     let printed = run(node, "access allow client:localhost shop --dry-run").await;
     assert!(printed.contains("can never match"), "{printed}");
     let never_matching = json!({ "effect": "allow", "callers": ["client:localhost"], "servers": ["shop"] });
-    // The first rule has closed the shop.
+    // The first rule has closed the shop, and a list grants nothing to a role.
     let closed =
-        json!({ "effect": "deny", "callers": ["user:bob"], "servers": ["*"], "except_servers": ["shop"] });
+        json!({ "effect": "deny", "callers": ["role:user"], "servers": ["*"], "except_servers": ["shop"] });
     let in_person =
         json!({ "effect": "ask", "callers": ["everyone"], "servers": ["pages"], "in_person": true });
     for (rule, expected) in [
         (never_matching, "can never match"),
-        (closed, "shop stays closed to user:bob"),
+        (closed, "shop stays closed to role:user"),
         (in_person, "cannot be approved in person"),
     ] {
         let added = node.api.post("/api/v1/access/rules", &rule).await;
@@ -140,19 +140,18 @@ async fn a_list_leaves_only_its_servers_and_follows_their_changes() {
     let who = run(&node, "access who shop").await;
     assert!(who.contains("all tools, if marked as read-only"), "{who}");
 
-    // A list grants nothing.
+    // A list grants what it names.
     let printed = run(&node, "access allow bob later --name later-for-bob").await;
     assert!(printed.contains("troupe access only user:bob"), "{printed}");
     let printed = run(&node, "access only ada wiki later").await;
-    assert_eq!(
-        printed.matches("later stays closed to user:ada").count(),
-        1,
+    assert!(
+        printed.contains("user:ada gains at later") && !printed.contains("stays closed"),
         "{printed}"
     );
-    assert_eq!(reached(&ada, ALL).await, ["servers/wiki"]);
+    assert_eq!(reached(&ada, ALL).await, ["servers/wiki", "servers/later"]);
     let who = run(&node, "access who later").await;
     assert!(
-        who.contains("rule later-for-bob allows user:bob") && !who.contains("ada"),
+        who.contains("rule later-for-bob allows user:bob") && who.contains("allows user:ada"),
         "{who}"
     );
 

@@ -106,20 +106,15 @@ impl Machine {
     /// Starts a node with what the tutorial adds, except for what the page's own blocks (`text`) add.
     async fn start_node(&mut self, text: &str) {
         let node = NodeOptions::default()
+            .real_access_default()
             .environment("PATH", &self.path)
             .start()
             .await;
         if text.contains("time") && !text.contains("server add time ") {
-            let add = [
-                "server",
-                "add",
-                "time",
-                "--require-online",
-                "--",
-                "uvx",
-                "mcp-server-time",
-            ];
+            let add = ["server", "add", "time", "--", "uvx", "mcp-server-time"];
             node.cli(&add).await.ok();
+            let share = ["access", "allow", "everyone", "time", "--name", "time-for-all"];
+            node.cli(&share).await.ok();
         }
         if !text.contains("user add ada") {
             node.cli(&["user", "add", "ada"]).await.ok();

@@ -1,5 +1,5 @@
 // Access rules as text. Pure.
-import type { EarlierRead, NewAccessRule, ToolAnnotation } from "../types";
+import type { EarlierRead, NewAccessRule, ServerAccess, ToolAnnotation } from "../types";
 import { fits } from "./calls";
 import type { Known } from "./known";
 import { BUILTIN_SERVER, listText } from "./server-lists";
@@ -10,6 +10,13 @@ export const ANNOTATIONS: Record<ToolAnnotation, string> = {
   destructive: "destructive",
   idempotent: "idempotent",
   open_world: "open world",
+};
+
+/** Who may call a server. */
+export const ACCESS_TEXTS: Record<ServerAccess, string> = {
+  open: "every user",
+  admins: "administrators, their clients, and those whom an allow rule names",
+  closed: "only those whom an allow rule names",
 };
 
 /** All callers that a rule can name. */

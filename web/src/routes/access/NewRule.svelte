@@ -20,7 +20,7 @@
 
   const EFFECTS: Record<RuleEffect, { text: string; hint: string }> = {
     deny: { text: "Deny", hint: "A deny rule overrides every allow rule." },
-    allow: { text: "Allow", hint: "If a server has an allow rule, Troupe permits only the calls that match an allow rule." },
+    allow: { text: "Allow", hint: "Shares the server with these callers. The first allow rule of an open server closes it to all others." },
     ask: { text: "Require approval", hint: "A person must approve each call before it is made. Calls that other rules deny stay denied." },
   };
   const id = $props.id();

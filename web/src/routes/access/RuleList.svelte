@@ -4,7 +4,7 @@
   import { accessRules } from "$lib/access/api";
   import { NOTHING_KNOWN, readKnown } from "$lib/access/known";
   import { MARKED_IN_VIEW } from "$lib/access/marked";
-  import { coverageText } from "$lib/access/rules";
+  import { ACCESS_TEXTS, coverageText } from "$lib/access/rules";
   import { moment } from "$lib/format";
   import { param } from "$lib/query";
   import { Resource } from "$lib/resource.svelte";
@@ -25,6 +25,7 @@
   const rules = new Resource<AccessRule[]>();
   const accessDefault = new Resource<AccessDefault>();
   const isClosed = $derived(accessDefault.data?.closed ?? false);
+  const served = $derived(ACCESS_TEXTS[!isClosed ? "open" : accessDefault.data?.admins ? "admins" : "closed"]);
   const isAdmin = session.may("admin");
   let changingDefault = $state(false);
   let known = $state.raw(NOTHING_KNOWN);
@@ -47,7 +48,7 @@
   <section class="panel" aria-label="Access rules" aria-busy={rules.loading}>
     <div class="panel-head">
       <h2>Access rules</h2>
-      <p class="text-muted text-xs">A deny rule overrides every allow rule. {isClosed ? "New servers are closed until an allow rule opens them." : "A server without allow rules is open to every user."}</p>
+      <p class="text-muted text-xs">A deny rule overrides every allow rule. {#if accessDefault.data}A new server serves {served}.{/if}</p>
       <span class="ml-auto"></span>
       {#if isAdmin}<button type="button" class="btn" disabled={!accessDefault.data} onclick={() => (changingDefault = true)}>{isClosed ? "Open" : "Close"} new servers</button>{/if}
       {#if isAdmin || session.me?.owns}<button type="button" class="btn btn-primary" onclick={() => (adding = true)}><Plus class="size-4" aria-hidden="true" />Add rule</button>{/if}
@@ -56,7 +57,7 @@
     {#if !rules.data}
       <Pending error={rules.error} what="access rules" again={read} />
     {:else if rules.data.length === 0}
-      <Empty title="No access rules yet" icon={ShieldCheck}>{isClosed || !session.readsRecords ? "" : "Every user may call every tool. "}Add a rule to deny tools, to require approval for their calls, or to allow a server only for certain users and groups.</Empty>
+      <Empty title="No access rules yet" icon={ShieldCheck}>Add a rule to share a server with users and groups, to deny tools, or to require approval for their calls.</Empty>
     {:else}
       <Table label="Access rules" caption="Access rules, oldest first">
         <thead>
@@ -128,7 +129,7 @@
       read();
     }}
   >
-    <p>{isClosed ? "Every user can then call the servers that have no allow rule." : "No user can then call a new server until it has an allow rule. Existing servers keep their access."}</p>
-    <PreviewedChange change={{ default: { closed: !isClosed } }} />
+    <p>{isClosed ? "Every user can then call the servers that have no allow rule." : "A new server then serves only administrators and their clients, until an allow rule adds others. Existing servers keep their access."}</p>
+    <PreviewedChange change={{ default: { closed: !isClosed, admins: !isClosed } }} />
   </Confirm>
 {/if}

@@ -93,7 +93,7 @@
     </div>
     <p class="hint">
       {chosen.length === 0 ? "Nothing is chosen, so all servers are denied" : `All servers except ${chosen.join(", ")} are denied`}, also those that are added later.
-      Own chats and documents, shared documents and the language model remain.
+      Newly chosen servers get an allow rule if they need one. Own chats and documents, shared documents and the language model remain.
       {#if existing.data.virtual.some((name) => chosen?.includes(name))}A virtual server works at its own address.{/if}
       {#if offersAll && stored?.expires_at}This list ends on {moment(stored.expires_at)}.{/if}
     </p>

@@ -2,6 +2,7 @@
   // An entry of a catalogue: administrators install it, other users request it.
   import { untrack } from "svelte";
   import { push } from "svelte-spa-router";
+  import { shareServers } from "$lib/access/share";
   import { get, ProblemError } from "$lib/api";
   import { catalogs, type EntryChoice, entered, installsAtOnce } from "$lib/catalog";
   import { serverHref } from "$lib/console/addresses";
@@ -17,6 +18,7 @@
   import Problem from "../../components/Problem.svelte";
   import PairFields from "../registry/PairFields.svelte";
   import ProcessFields from "../registry/ProcessFields.svelte";
+  import ShareField from "../registry/ShareField.svelte";
   import EntryFacts from "./EntryFacts.svelte";
   import InputFields from "./InputFields.svelte";
 
@@ -35,6 +37,7 @@
   let variables = $state<Pair[]>([]);
   let args = $state("");
   let reason = $state("");
+  let sharedWith = $state<string[]>([]);
   let busy = $state(false);
   let error = $state<Error | null>(null);
   let isOpen = true;
@@ -87,6 +90,7 @@
     const shown = { ...choice, version: detail.data?.version, via: setup?.via };
     const corrections = isProcess && { env: recordOf(variables), args: splitCommand(args), ...processChange(process, defaults) };
     const server = await catalogs.install(shown, { name: name.trim() || undefined, values: entered(values), ...corrections });
+    await shareServers([server.name], sharedWith);
     toasts.ok(`${server.name} installed`);
     if (isOpen) await push(`/registry/servers/${encodeURIComponent(server.name)}/tools`);
   }
@@ -128,6 +132,7 @@
             </div>
           </div>
           <InputFields inputs={setup?.inputs ?? []} bind:values />
+          <ShareField bind:callers={sharedWith} />
           {#if isProcess}
             <details open={!hasSandbox}>
               <summary class="text-muted">Variables, arguments and permissions</summary>

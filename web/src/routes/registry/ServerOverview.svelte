@@ -1,4 +1,5 @@
 <script lang="ts">
+  import { ACCESS_TEXTS } from "$lib/access/rules";
   import { accountsPage } from "$lib/accounts/api";
   import { renewalWarning } from "$lib/accounts/login";
   import { cluster } from "$lib/console/cluster.svelte";
@@ -44,6 +45,7 @@
       ["Redirect URI", usesLogin && session.addressOf("/api/v1/oauth/callback")],
       ["Labels", server.labels.join(", ")],
       ["Owner", server.owner],
+      ["Serves", server.access && ACCESS_TEXTS[server.access]],
       ["Call timeout", server.operation.call_timeout_ms === undefined ? "default" : duration(server.operation.call_timeout_ms)],
       ["Start timeout", server.operation.start_timeout_ms === undefined ? null : duration(server.operation.start_timeout_ms)],
       [transport?.type === "stdio" ? "Process sharing" : "Connection sharing", server.operation.sharing ? SHARING[server.operation.sharing] : server.sharing_effect],

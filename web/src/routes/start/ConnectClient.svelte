@@ -26,7 +26,7 @@
 
   function create(event: SubmitEvent) {
     event.preventDefault();
-    void created.load(() => keys.add({ name: name.trim(), role: "user" }));
+    void created.load(() => keys.add({ name: name.trim(), role: "user", for_caller: true }));
   }
 </script>
 
@@ -34,7 +34,7 @@
 <div class="h-full overflow-y-auto">
   <div class="mx-auto max-w-3xl space-y-4 p-4 text-sm md:p-6">
     <h1>Connect a client</h1>
-    <p class="text-muted">A client reaches the tools of all servers at one address. Each client signs in or gets an API key of its own, with the role user.</p>
+    <p class="text-muted">A client reaches the tools of all your servers at one address. Each client signs in or gets an API key of its own, with the role user.</p>
     <form class="panel flex flex-wrap items-end gap-3 p-4" onsubmit={create}>
       <div class="flex-1 basis-48">
         <label class="label" for="client">Client</label>

@@ -56,11 +56,15 @@ impl FirstStart {
 ///
 /// # Errors
 /// When the store fails, or an existing `admin.key` holds something else or may be read by others.
-pub async fn prepare(store: &Store, first_records: RecordBatch) -> Result<Option<FirstStart>, AccessError> {
+pub async fn prepare(
+    store: &Store,
+    mut first_records: RecordBatch,
+) -> Result<Option<FirstStart>, AccessError> {
     let trees = AccessTrees::open(store)?;
     if !trees.has_no_keys()? {
         return Ok(None);
     }
+    trees.directory.put_first_default(&mut first_records)?;
     let path = store.folder().join(KEY_FILE);
     let token = read_or_make(&path)?;
     match make_key(&trees, &token, FIRST_KEY_NAME, first_records).await {
@@ -80,6 +84,9 @@ pub async fn prepare(store: &Store, first_records: RecordBatch) -> Result<Option
 /// # Errors
 /// As [`prepare`]. Without a majority, the next start tries again, and this is no error.
 pub async fn prepare_joined(store: &Store, name: &NodeName) -> Result<Option<FirstStart>, AccessError> {
+    if let Err(error) = migrate_default(&AccessTrees::open(store)?).await {
+        tracing::debug!(%error, "cannot migrate the default for new servers yet");
+    }
     let given = given(store)?;
     if given.contains(GIVEN_KEY)? {
         return Ok(None);
@@ -101,6 +108,18 @@ pub async fn prepare_joined(store: &Store, name: &NodeName) -> Result<Option<Fir
     let token = write_key(&path, token)?;
     given.put(GIVEN_KEY, &true).await?;
     Ok(Some(FirstStart::new(token, &key, path)))
+}
+
+/// Before this node can add a server, which would otherwise count as one of an earlier release. A running node tries again.
+async fn migrate_default(trees: &AccessTrees) -> Result<(), AccessError> {
+    if trees.directory.read()?.is_default_migrated {
+        return Ok(());
+    }
+    trees.linearize().await?;
+    let mut batch = RecordBatch::default();
+    let directory = trees.directory.read()?;
+    trees.directory.change_defaults(&mut batch, &directory, |_| {})?;
+    Ok(trees.write(batch).await?)
 }
 
 /// Lets a stopped node whose `admin.key` is gone get a new key at its next start, as if it had just joined.

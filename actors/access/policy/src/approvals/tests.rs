@@ -181,6 +181,8 @@ fn records_of(rules: &[AccessRule]) -> PolicyRecords {
         sees_claims: false,
         grant: None,
         consent: None,
+        acts_for: None,
+        sponsor: None,
     };
     PolicyRecords {
         rules: rules.to_vec(),

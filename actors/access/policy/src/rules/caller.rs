@@ -32,6 +32,10 @@ pub struct KeyFacts {
     pub role: Role,
     /// The owner, if the key has one.
     pub user: Option<UserId>,
+    /// For a key without an owner: the key whose data it shares.
+    pub acts_for: Option<KeyId>,
+    /// For a key without an owner: the user on whose role it depends.
+    pub sponsor: Option<UserId>,
     pub scope: KeyScope,
     pub expires_at: Option<Timestamp>,
     /// Whether its user created the key, and so chose its name and role.

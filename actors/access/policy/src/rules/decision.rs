@@ -4,8 +4,8 @@ use std::collections::{HashMap, HashSet};
 use std::fmt;
 
 use troupe_protocol::access::{
-    AccessDefault, AccessRule, Group, KeyId, Principal, RuleEffect, RuleId, ToolAnnotations, User, UserId,
-    Via,
+    AccessDefault, AccessRule, Group, KeyId, Principal, RuleEffect, RuleId, ServerAccess, ToolAnnotations,
+    User, UserId, Via,
 };
 use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_protocol::time::Timestamp;
@@ -17,6 +17,7 @@ use super::asking;
 use super::caller::{Caller, KeyFacts, PersonFacts, has_expired, is_active};
 use super::condition::CallerUse;
 use super::rule::{AllowVerdict, CompiledRule, RuleMatch};
+use super::server_access::ServerDefaults;
 use crate::rules::explanation::PolicyExplainer;
 use crate::rules::overview::PolicyAnalysis;
 
@@ -28,7 +29,7 @@ pub struct PolicyRecords {
     pub people: HashMap<UserId, PersonFacts>,
     pub groups: Vec<Group>,
     pub keys: Vec<KeyFacts>,
-    pub default: AccessDefault,
+    pub default: ServerDefaults,
 }
 
 /// Who may call what, at one moment. The default permits everything.
@@ -54,8 +55,7 @@ pub struct Policy {
     keys: Option<FastMap<KeyId, KeyFacts>>,
     /// Whether a rule or the scope of a key looks at annotations.
     looks_at_annotations: bool,
-    /// Its `open_servers` are sorted.
-    default: AccessDefault,
+    pub(super) defaults: ServerDefaults,
 }
 
 /// Whether a caller may do something, and why.
@@ -72,6 +72,8 @@ pub struct Decision {
 pub enum DecisionReason {
     /// No rule covers the server.
     Unrestricted,
+    /// The server serves administrators and their clients, and the caller is one.
+    Administrator,
     /// An allow rule covers it.
     Allowed,
     /// It is permitted once a person has approved it.
@@ -82,7 +84,9 @@ pub enum DecisionReason {
     Unclear,
     /// The server has allow rules, and none covers it.
     NotAllowed,
-    /// The server has no allow rule, and such servers are closed.
+    /// The server has no allow rule, and serves only administrators and their clients.
+    AdminsOnly,
+    /// The server has no allow rule, and is closed.
     ClosedByDefault,
     /// The key's scope does not cover it.
     OutOfScope,
@@ -98,12 +102,14 @@ impl fmt::Display for DecisionReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Unrestricted => "no access rule applies",
+            Self::Administrator => "the server serves administrators and their clients",
+            Self::AdminsOnly => "no access rule allows the call, and the server serves only administrators and their clients",
             Self::Allowed => "an access rule allows the call",
             Self::Asks => "an access rule requires that a person approves this call first",
             Self::Denied => "an access rule denies the call",
             Self::Unclear => "the condition of an access rule cannot be checked for these arguments",
             Self::NotAllowed => "no access rule allows the call",
-            Self::ClosedByDefault => "no access rule allows the call, and new servers are closed by default",
+            Self::ClosedByDefault => "no access rule allows the call, and the server is closed by default",
             Self::OutOfScope => "the scope of the API key does not include the call",
             Self::NotReadOnly => {
                 "the API key permits only read-only tools, and the server does not mark this tool as read-only"
@@ -121,7 +127,10 @@ impl Decision {
         Self {
             allowed: matches!(
                 reason,
-                DecisionReason::Unrestricted | DecisionReason::Allowed | DecisionReason::Asks
+                DecisionReason::Unrestricted
+                    | DecisionReason::Administrator
+                    | DecisionReason::Allowed
+                    | DecisionReason::Asks
             ),
             rule: rule.map(|rule| rule.id),
             reason,
@@ -138,9 +147,8 @@ impl Policy {
             people,
             groups,
             keys,
-            mut default,
+            default,
         } = records;
-        default.open_servers.sort();
         let rules: Vec<CompiledRule> = rules.into_iter().map(CompiledRule::new).collect();
         let patterns = rules.iter().flat_map(|rule| &rule.rule.definition.servers);
         let named: HashSet<&String> = patterns.filter(|pattern| !pattern.contains('*')).collect();
@@ -172,7 +180,7 @@ impl Policy {
                 .iter()
                 .flat_map(|rule| rule.rule.definition.after.clone())
                 .collect(),
-            default,
+            defaults: default,
             of_server,
             general,
             people,
@@ -200,27 +208,19 @@ impl Policy {
             people: self.people.clone(),
             groups: self.groups().cloned().collect(),
             keys: self.keys().cloned().collect(),
-            default: self.default.clone(),
+            default: self.defaults.clone(),
         }
     }
 
-    /// Access to servers without allow rules.
+    /// Access to new servers.
     pub fn access_default(&self) -> &AccessDefault {
-        &self.default
-    }
-
-    /// Whether the server is closed even without an allow rule.
-    pub(super) fn is_closed_by_default(&self, server: &str) -> bool {
-        let open = &self.default.open_servers;
-        self.default.closed
-            && server != BUILTIN_SERVER
-            && open.binary_search_by(|open| open.as_str().cmp(server)).is_err()
+        &self.defaults.default
     }
 
     /// Whether a decision about this caller can depend on the called tool.
     pub(crate) fn is_selective(&self, caller: &Caller<'_>) -> bool {
         !self.rules.is_empty()
-            || self.default.closed
+            || self.closes_servers_to(caller)
             || caller.key.is_some_and(|key| !key.scope.is_everything())
     }
 
@@ -297,12 +297,13 @@ impl Policy {
 
     /// Whether callers are shown the same servers and tools as before.
     pub(super) fn shows_the_same(&self, before: &Self) -> bool {
-        if self.default != before.default {
+        if self.defaults != before.defaults {
             return false;
         }
-        // Without rules, nothing depends on users and groups.
+        // Without rules, only the role of a user counts.
         if self.rules.is_empty() && before.rules.is_empty() {
-            return true;
+            let keeps_role = |user: &User| before.user(user.id).is_none_or(|former| former.role == user.role);
+            return !self.has_servers_for_admins() || self.users().all(keeps_role);
         }
         let is_same = |user: &User| before.user(user.id).is_none() || self.has_same_user(before, user.id);
         self.rules().eq(before.rules()) && self.groups == before.groups && self.users().all(is_same)
@@ -442,7 +443,7 @@ impl Policy {
         };
         let keeps_group = |(name, group): (&String, &Group)| self.groups.get(name) == Some(group);
         self.rules().eq(before.rules())
-            && self.default == before.default
+            && self.defaults == before.defaults
             && before.groups.iter().all(keeps_group)
             && before.users().all(|user| self.has_same_user(before, user.id))
             && before.keys().all(keeps_key)
@@ -527,10 +528,13 @@ impl Policy {
                 (_, RuleMatch::No | RuleMatch::Perhaps) | (RuleEffect::Allow, _) => {}
             }
         }
-        match allowing.outcome(self.is_closed_by_default(server)) {
+        let access = self.defaults.access(server);
+        let is_served = access == ServerAccess::Admins && self.acts_for_admin(caller);
+        match allowing.outcome(access, is_served) {
             Err(reason) => Decision::of(reason, None),
             Ok(_) if asked_by.is_some() => Decision::of(DecisionReason::Asks, asked_by),
             Ok(Some(rule)) => Decision::of(DecisionReason::Allowed, Some(rule)),
+            Ok(None) if is_served => Decision::of(DecisionReason::Administrator, None),
             Ok(None) => Decision::of(DecisionReason::Unrestricted, None),
         }
     }

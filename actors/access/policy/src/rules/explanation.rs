@@ -70,7 +70,14 @@ impl<'a> PolicyExplainer<'a> {
         let of_key = |what: &str| Decider::boxed(DeciderKind::Key, key, format!("key {key:?} {what}"));
         let rule = || self.policy.rule(decision.rule?);
         Some(match decision.reason {
-            DecisionReason::Unrestricted | DecisionReason::Allowed | DecisionReason::Asks => return None,
+            DecisionReason::Unrestricted
+            | DecisionReason::Administrator
+            | DecisionReason::Allowed
+            | DecisionReason::Asks => return None,
+            DecisionReason::AdminsOnly => {
+                let reason = "no access rule allowed it, and the server served only administrators";
+                Decider::boxed(DeciderKind::Default, "", reason)
+            }
             DecisionReason::Denied => of_rule(rule()?, "denied it"),
             DecisionReason::Unclear => of_rule(rule()?, "had a condition that could not be checked for it"),
             DecisionReason::NotAllowed => of_rule(
@@ -118,6 +125,7 @@ impl<'a> PolicyExplainer<'a> {
         // The caller's own rule is the one to widen.
         rules.sort_by_key(|compiled| !compiled.is_for(caller));
         let is_server_open = is_routing(server, action)
+            || self.policy.serves_as_admin(caller, server)
             || rules.iter().any(|compiled| {
                 compiled.is_about(server) && compiled.applies_at(caller, server, action).permits()
             });
@@ -144,9 +152,11 @@ impl<'a> PolicyExplainer<'a> {
         }
         let mut conditional = Vec::new();
         let mut certain = Vec::new();
+        let is_served = self.policy.serves_as_admin(caller, server);
         for compiled in self.policy.rules_about(caller.via(), server) {
             let effect = compiled.rule.definition.effect;
             match compiled.applies(caller, server, action) {
+                _ if is_served && effect == RuleEffect::Allow && compiled.is_about(server) => {}
                 RuleMatch::Perhaps if !compiled.rule.definition.after.is_empty() => {}
                 RuleMatch::Perhaps => conditional.push((effect, compiled.rule.id)),
                 RuleMatch::Yes => certain.push(effect),

@@ -80,6 +80,17 @@ impl PolicyHandle {
         policy.shows_all_tools(&policy.caller(principal), server)
     }
 
+    /// See [`Policy::acts_for_admin`].
+    pub fn acts_for_admin(&self, principal: &Principal) -> bool {
+        let policy = self.load();
+        policy.acts_for_admin(&policy.caller(principal))
+    }
+
+    /// See [`Policy::may_serve_others`].
+    pub fn may_serve_others(&self, server: &str) -> bool {
+        self.load().may_serve_others(server)
+    }
+
     /// Replaces the policy.
     pub fn publish(&self, policy: Policy) {
         let policy = Arc::new(policy);

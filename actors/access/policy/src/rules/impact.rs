@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use troupe_protocol::access::{
-    AccessImpact, AffectedCalls, Principal, Role, RuleCaller, RuleEffect, ToolAnnotation, ToolAnnotations,
-    Via,
+    AccessImpact, AffectedCalls, Principal, Role, RuleCaller, RuleEffect, ServerAccess, ToolAnnotation,
+    ToolAnnotations, Via,
 };
 use troupe_protocol::mcp::names::split_name;
 use troupe_protocol::pattern::without_server;
@@ -223,7 +223,7 @@ impl<'a> PolicyComparison<'a> {
             .map(|policy| policy.rules_about(via, server).map(|compiled| &compiled.rule));
         self.known.has_changed_callers
             || !before.eq(after)
-            || self.before.is_closed_by_default(server) != self.after.is_closed_by_default(server)
+            || self.before.defaults.access(server) != self.after.defaults.access(server)
     }
 
     fn note_state(&mut self, name: &str, is_closed: impl Fn(&Policy) -> bool) {
@@ -370,10 +370,10 @@ impl PolicyAnalysis<'_> {
         self.reach(principal, server, action) != AllowedShare::Nothing
     }
 
-    /// Whether calls to the server need an allow rule.
+    /// Whether the calls of users need an allow rule.
     pub fn is_closed(self, server: &str) -> bool {
         let mut rules = self.policy.rules_about(None, server);
-        self.policy.is_closed_by_default(server)
+        self.policy.defaults.access(server) != ServerAccess::Open
             || rules.any(|compiled| compiled.rule.definition.closes(server))
     }
 
@@ -385,6 +385,7 @@ impl PolicyAnalysis<'_> {
         {
             return AllowedShare::Nothing;
         }
+        let is_served = self.policy.serves_as_admin(&caller, server);
         let mut allowing = 0_usize;
         let mut denying = 0;
         for compiled in self.policy.rules_about(caller.via(), server) {
@@ -392,6 +393,7 @@ impl PolicyAnalysis<'_> {
                 compiled.rule.definition.effect,
                 compiled.applies(&caller, server, action),
             ) {
+                (RuleEffect::Allow, _) if is_served && compiled.is_about(server) => {}
                 (RuleEffect::Allow, RuleMatch::Yes) => allowing = usize::MAX,
                 (RuleEffect::Allow, RuleMatch::Perhaps) => allowing = allowing.saturating_add(1),
                 (RuleEffect::Deny, RuleMatch::Perhaps) => denying += 1,

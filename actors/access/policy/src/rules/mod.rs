@@ -1,7 +1,7 @@
 //! Access rules, and what they decide.
 //!
-//! Precedence: a deny rule wins. As soon as a server has an allow rule, only what an allow rule covers is permitted there.
-//! A server without allow rules is open, unless the default closes it. A request through a virtual server needs no right to the
+//! Precedence: a deny rule wins. A new server serves administrators, their clients, and what its allow rules cover. An open
+//! server serves everybody until its first allow rule, and then only what allow rules cover. A request through a virtual server needs no right to the
 //! server behind if an allow rule opens the virtual server; all other rules about both apply. A rule with the effect `ask` permits
 //! nothing: permitted calls then wait for an approver.
 //!
@@ -10,6 +10,7 @@
 //! - [`rule`]: whether one rule applies; [`impact`]: who gains and who loses by a change; pure
 //! - [`overview`]: who may use what: the matrix, expectations, and the impact of a whole setup; pure
 //! - [`server_callers`]: who may use one server; [`server_lists`]: what lists of the only servers leave their callers; pure
+//! - [`server_access`]: whom a server serves without an allow rule; pure
 //! - [`asking`]: calls that require approval, and their approvers
 //! - [`after`]: rules that depend on what the caller has read
 //! - [`caller`]: a principal with its key, user and groups; [`pinned`]: callers that are named outside rules
@@ -34,5 +35,6 @@ pub(crate) mod impact;
 mod overview;
 pub(crate) mod pinned;
 mod rule;
+pub(crate) mod server_access;
 pub(crate) mod server_callers;
 mod server_lists;

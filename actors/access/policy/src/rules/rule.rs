@@ -1,6 +1,6 @@
 //! One rule, and whether it applies to an action at a server or through a virtual server. Pure.
 
-use troupe_protocol::access::{AccessRule, RuleEffect, Via};
+use troupe_protocol::access::{AccessRule, RuleEffect, ServerAccess, Via};
 use troupe_protocol::pattern::{matches, matches_any};
 use troupe_runtime::clock;
 
@@ -77,12 +77,20 @@ impl<'a> AllowVerdict<'a> {
         }
     }
 
-    /// The rule that allows the action, if one is needed; or why the action is denied.
-    pub fn outcome(self, is_closed_by_default: bool) -> Result<Option<&'a AccessRule>, DecisionReason> {
+    /// The rule that allows the action, if one is needed; or why the action is denied. `is_served`: the server serves the caller
+    /// as an administrator.
+    pub fn outcome(
+        self,
+        access: ServerAccess,
+        is_served: bool,
+    ) -> Result<Option<&'a AccessRule>, DecisionReason> {
         match (self.opened_by, self.at_virtual, self.at_server) {
             (Some(rule), ..) => Ok(Some(rule)),
-            (None, Some(None), _) | (None, _, Some(None)) => Err(DecisionReason::NotAllowed),
-            (None, _, None) if is_closed_by_default => Err(DecisionReason::ClosedByDefault),
+            (None, Some(None), _) => Err(DecisionReason::NotAllowed),
+            (None, at_virtual, _) if is_served => Ok(at_virtual.flatten()),
+            (None, _, Some(None)) => Err(DecisionReason::NotAllowed),
+            (None, _, None) if access == ServerAccess::Admins => Err(DecisionReason::AdminsOnly),
+            (None, _, None) if access == ServerAccess::Closed => Err(DecisionReason::ClosedByDefault),
             (None, at_virtual, at_server) => Ok(at_virtual.flatten().or(at_server.flatten())),
         }
     }

@@ -6,6 +6,7 @@ use super::action::Action;
 use super::caller::Caller;
 use super::impact::{ImpactScope, impact_of};
 use super::overview::{EVERYTHING, PolicyAnalysis};
+use super::server_access::upgrade_rule_id;
 
 /// One way in which a caller may use a server.
 #[derive(Debug, Clone)]
@@ -67,12 +68,20 @@ impl PolicyAnalysis<'_> {
     fn reason_for(self, caller: &Caller<'_>, servers: &[&str]) -> (Vec<RuleId>, String) {
         let mut ids = Vec::new();
         let mut reasons = Vec::new();
+        let is_served = |server: &&str| self.policy.serves_as_admin(caller, server);
+        if servers.iter().any(is_served) {
+            reasons.push("serves administrators and their clients".to_owned());
+        }
         for server in servers {
             for compiled in self.policy.rules_about(caller.via(), server) {
                 let rule = &compiled.rule;
                 let definition = &rule.definition;
                 let applies = || compiled.applies(caller, server, &Action::Anything).permits();
-                if definition.effect != RuleEffect::Allow || ids.contains(&rule.id) || !applies() {
+                if definition.effect != RuleEffect::Allow
+                    || rule.id == upgrade_rule_id()
+                    || ids.contains(&rule.id)
+                    || !applies()
+                {
                     continue;
                 }
                 let named = definition.callers.iter().find(|named| caller.is(named));

@@ -1,5 +1,5 @@
-//! What the lists of the only servers (`except_servers`) leave their callers. A list grants nothing, and several lists intersect, so
-//! the result can be less than an administrator has meant. Pure.
+//! What the lists of the only servers (`except_servers`) leave their callers. A list only denies, so the servers that are closed to
+//! its callers need an allow rule beside it. Several lists intersect, so the result can be less than an administrator has meant. Pure.
 
 use troupe_protocol::access::{NewAccessRule, Principal, RuleCaller, RuleEffect, User, Via};
 use troupe_protocol::server::name::BUILTIN_SERVER;
@@ -7,9 +7,12 @@ use troupe_protocol::text::quoted;
 
 use super::action::Action;
 use super::caller::is_active;
-use super::decision::{Decision, Policy};
+use super::decision::{Decision, DecisionReason, Policy};
 use super::impact::ImpactScope;
 use super::overview::PolicyAnalysis;
+
+/// What one rule can name.
+const GRANTED_SERVERS_MAX: usize = 100;
 
 impl PolicyAnalysis<'_> {
     /// Whether a list of the only servers applies to the principal.
@@ -53,6 +56,50 @@ impl PolicyAnalysis<'_> {
         names
     }
 
+    /// The allow rules that give the users and groups of a list in this policy the servers that `former` did not have. A server
+    /// of which a caller may use a part needs none, so that a narrow rule stays narrow.
+    pub fn grants_for(
+        self,
+        list: &NewAccessRule,
+        former: Option<&NewAccessRule>,
+        known: &ImpactScope,
+    ) -> Vec<NewAccessRule> {
+        let Some(listed) = &list.except_servers else {
+            return Vec::new();
+        };
+        let former = former.and_then(|former| former.except_servers.as_deref());
+        let (policy, examples) = self.with_examples(&list.callers);
+        let mut grants = Vec::new();
+        for (caller, example) in list.callers.iter().zip(examples) {
+            let principal = match caller {
+                RuleCaller::User(name) => match policy.users().find(|user| user.name == *name) {
+                    Some(user) => Principal::of_user("", user.role, user.id),
+                    None => continue,
+                },
+                RuleCaller::Group(_) => example,
+                _ => continue,
+            };
+            let lacks_rule = |decision: Decision| {
+                use DecisionReason::{AdminsOnly, ClosedByDefault, NotAllowed};
+                matches!(decision.reason, AdminsOnly | ClosedByDefault | NotAllowed)
+            };
+            let mut servers = listed.clone();
+            servers.retain(|server| {
+                !former.unwrap_or_default().contains(server)
+                    && decide(&policy, &principal, server, known).is_some_and(lacks_rule)
+            });
+            for servers in servers.chunks(GRANTED_SERVERS_MAX) {
+                let grant =
+                    NewAccessRule::grant(caller.clone(), servers.to_vec(), NewAccessRule::NOTE_OF_LIST);
+                grants.push(NewAccessRule {
+                    expires_at: list.expires_at,
+                    ..grant
+                });
+            }
+        }
+        grants
+    }
+
     /// The servers that a rule of this policy lists or allows in vain, because other rules refuse its callers there; in words.
     pub fn refused_servers(self, rule: &NewAccessRule, known: &ImpactScope) -> Vec<String> {
         let servers = match (&rule.except_servers, rule.effect) {
@@ -92,7 +139,7 @@ impl PolicyAnalysis<'_> {
                         other.definition.describe()
                     ),
                     None => format!(
-                        "this list grants nothing, and no rule allows it; run `troupe access allow {} {server}`",
+                        "no rule allows it; run `troupe access allow {} {server}`",
                         quoted(&caller.to_string())
                     ),
                 };

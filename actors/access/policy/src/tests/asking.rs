@@ -135,6 +135,8 @@ fn administrators_decide_once_no_named_approver_can() {
         is_self_made: false,
         grant: None,
         consent: None,
+        acts_for: None,
+        sponsor: None,
         sees_claims: true,
     });
     assert!(!decided_by_admin(&records));

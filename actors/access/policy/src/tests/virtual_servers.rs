@@ -121,8 +121,10 @@ fn a_virtual_server_opens_only_its_items_and_only_under_a_name_of_its_own() {
     let Team { mut records, ada } = team(vec![opening("user:ada")]);
     records.default = AccessDefault {
         closed: true,
+        admins: false,
         open_servers: vec!["old".to_owned()],
-    };
+    }
+    .into();
     let policy = Policy::new(records);
     let of = |who: &Principal, server, name| reason(&policy, who, server, &tool(name));
     assert_eq!(

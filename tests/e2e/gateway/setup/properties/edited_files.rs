@@ -35,7 +35,10 @@ struct Company {
 
 impl Company {
     async fn start() -> Self {
-        let node = Node::start().await;
+        let node = troupe_tests::NodeOptions::default()
+            .real_access_default()
+            .start()
+            .await;
         let upstream = HttpUpstream::start().await;
         let secret = format!("/api/v1/secrets/{SECRET}");
         node.api

@@ -18,7 +18,7 @@ const NAMES: [(&str, &[&str]); 7] = [
 pub const SECRET: &str = "payday";
 pub const TOOLS: [&str; 2] = ["echo", "wait"];
 
-/// All servers are the one at `url`. Only `wiki` is open to every user.
+/// All servers are the one at `url`. Only `wiki` is shared with every user.
 pub fn company(url: &str) -> String {
     format!(
         r#"[servers.crm]
@@ -75,6 +75,11 @@ effect = "allow"
 callers = ["user:ada"]
 servers = ["payroll"]
 tools = ["echo"]
+
+[rules.reading]
+effect = "allow"
+callers = ["everyone"]
+servers = ["wiki"]
 
 [rules.helping]
 effect = "allow"

@@ -34,15 +34,13 @@ enum Outcome {
     LaterKey,
     /// A command tests a language model and reads a catalogue at once. A file applies while they are down.
     Unreachable,
-    /// A repeated command lets an allow rule open a virtual server with the name of its removed server. A file does not.
-    RepeatedRule,
 }
 
 impl Outcome {
     /// Whether a command, and whether a file succeeds.
     fn successes(self) -> (bool, bool) {
         match self {
-            Self::Accepted | Self::RepeatedRule => (true, true),
+            Self::Accepted => (true, true),
             Self::Invalid | Self::Dangling => (false, false),
             Self::LaterServer | Self::LimitedUser => (true, false),
             Self::NothingToRemove | Self::LaterKey | Self::Unreachable => (false, true),
@@ -70,7 +68,6 @@ fn predicted(step: &Step, setup: &Value) -> Outcome {
     };
     let mut missing = names_in(wanted);
     missing.retain(|name| !exists(setup, name));
-    let has_missing = !missing.is_empty();
     // The name of a removed server may stay where it is.
     missing.retain(|name| !former.is_some_and(|former| names_in(former).contains(name)));
     let lacks = |letters: &[char]| missing.iter().any(|name| name.starts_with(letters));
@@ -85,7 +82,6 @@ fn predicted(step: &Step, setup: &Value) -> Outcome {
         None if lacks_server && (lacks_key || step.table == "groups") => Outcome::Dangling,
         None if lacks_server => Outcome::LaterServer,
         None if lacks_key => Outcome::LaterKey,
-        None if has_missing && former == Some(wanted) && wanted["effect"] == "allow" => Outcome::RepeatedRule,
         None => Outcome::Accepted,
     }
 }
@@ -176,13 +172,11 @@ impl Clusters {
                 succeeds || *exported == self.exported,
                 "a refusal has changed:\n{exported}"
             );
-            if outcome != Outcome::RepeatedRule {
-                assert_eq!(
-                    entries.is_empty(),
-                    *exported == self.exported,
-                    "{entries:#?}\n{exported}"
-                );
-            }
+            assert_eq!(
+                entries.is_empty(),
+                *exported == self.exported,
+                "{entries:#?}\n{exported}"
+            );
         }
         match outcome {
             Outcome::Accepted | Outcome::Invalid | Outcome::Dangling | Outcome::NothingToRemove => {
@@ -197,6 +191,25 @@ impl Clusters {
             _ => self.remove_difference(step).await,
         }
         outcome
+    }
+
+    /// A server that has lost an allow rule is not open, which no file shows.
+    async fn keep_closed(&self, step: &mut Step) {
+        let open = step
+            .wanted
+            .as_mut()
+            .and_then(|wanted| wanted.get_mut("open_servers"));
+        let Some(open) = open.filter(|_| self.setup["access"]["closed"] == false) else {
+            return;
+        };
+        let mut kept = Vec::new();
+        for name in items_of(open) {
+            let path = format!("/api/v1/servers/{}", text_of(name));
+            if self.api.node.api.get(&path).await.ok()["access"] == "open" {
+                kept.push(name.clone());
+            }
+        }
+        *open = json!(kept);
     }
 
     /// The export and the new audit entries: of commands and API, which must be equal, and of the file.
@@ -291,7 +304,8 @@ async fn a_change_by_command_by_api_and_by_file_has_the_same_result() {
     let mut outcomes = BTreeSet::new();
     for _ in 0..steps.div_ceil(TABLES.len() as u64) {
         for table in tables {
-            let step = generator.step(table, &clusters.setup);
+            let mut step = generator.step(table, &clusters.setup);
+            clusters.keep_closed(&mut step).await;
             let outcome = Box::pin(clusters.take(&step)).await;
             assert!(outcome == Outcome::Accepted || !generator.is_plain);
             outcomes.insert(outcome);

@@ -59,14 +59,25 @@ impl Step {
         setup[self.table].get(&self.name)
     }
 
-    /// The setup as its author edits it. Owners, members and open servers go with the object that they name.
+    /// The setup as its author edits it. Owners, members, open servers and allow rules go with the object that they
+    /// name. A server that loses an allow rule is no longer open.
     pub fn edited(&self, setup: &Value) -> Value {
+        let allowed = |rule: &Value| (rule["effect"] == "allow").then(|| rule["servers"][0].clone());
+        let former = self.former(setup).and_then(allowed);
         let mut setup = setup.clone();
+        if former != self.wanted.as_ref().and_then(allowed) {
+            let open = setup["access"]["open_servers"].as_array_mut().unwrap();
+            open.retain(|name| Some(name) != former.as_ref());
+        }
         match &self.wanted {
             Some(wanted) if self.table == "access" => setup["access"] = wanted.clone(),
             Some(wanted) => setup[self.table][&self.name] = wanted.clone(),
             None => {
-                setup[self.table].as_object_mut().unwrap().remove(&self.name);
+                let removed = setup[self.table].as_object_mut().unwrap().remove(&self.name);
+                if removed.is_some() {
+                    let rules = setup["rules"].as_object_mut().unwrap();
+                    rules.retain(|_, rule| allowed(rule) != Some(json!(self.name)));
+                }
                 let forget = |list: &mut Value| {
                     list.as_array_mut().unwrap().retain(|name| *name != self.name);
                 };
@@ -197,6 +208,8 @@ impl Generator {
             "rules" => {
                 let effect = self.pick(&["allow", "allow", "deny", "ask"]);
                 let caller = self.pick(&["user:u0", "group:g0", "everyone", "user:u1", "key:k0"]);
+                // Only a file can name this key, and an allow rule would close the server in that cluster for good.
+                let effect = if caller == "key:k0" { "deny" } else { effect };
                 let server = self.pick(&SERVERS_AND_VIRTUAL);
                 let tools = Vec::from_iter(self.pick(&[None, Some("echo")]));
                 json!({ "effect": effect, "callers": [caller], "servers": [server], "tools": tools })

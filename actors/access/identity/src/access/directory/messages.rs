@@ -1,9 +1,11 @@
 //! Messages to the access actor about users, groups and rules, and the handle's methods for them.
 
+use std::collections::BTreeSet;
+
 use secrecy::SecretString;
 use troupe_protocol::access::{
-    AccessDefault, AccessRule, Group, NewAccessRule, NewGroup, NewUser, Principal, RuleCaller, RuleId, User,
-    UserId, UserPatch,
+    AccessDefault, AccessRule, Group, NewAccessDefault, NewAccessRule, NewGroup, NewUser, Principal,
+    RuleCaller, RuleId, User, UserId, UserPatch,
 };
 
 use super::accounts::{StatementOutcome, StatementReport};
@@ -74,14 +76,23 @@ pub enum DirectoryMessage {
         id: RuleId,
         reply: DirectoryChanged<AccessRule>,
     },
-    /// Replace the default, unless its `closed` stays the same.
     SetDefault {
-        new: AccessDefault,
+        new: NewAccessDefault,
         reply: DirectoryChanged<AccessDefault>,
     },
     /// Remove a server from those that the default leaves open, that groups own, and that lists of the only servers have.
     ForgetServer {
         name: String,
+        /// Whether it leaves the allow rules, too.
+        is_removed: bool,
+        reply: DirectoryChanged<()>,
+    },
+    KeepClosed {
+        servers: BTreeSet<String>,
+        reply: DirectoryChanged<()>,
+    },
+    FollowUpgrade {
+        has_older_nodes: bool,
         reply: DirectoryChanged<()>,
     },
     /// Store what an authorization server states about an account.
@@ -264,32 +275,39 @@ impl AccessHandle {
             .await
     }
 
-    /// Closes or opens servers without allow rules. Repeating the request leaves the open servers as they are.
+    /// Sets the access to new servers. Repeating the request leaves the open servers as they are.
     ///
     /// # Errors
     /// When the store fails.
-    pub async fn set_default(&self, new: AccessDefault) -> Result<AccessDefault, AccessError> {
+    pub async fn set_default(&self, new: NewAccessDefault) -> Result<AccessDefault, AccessError> {
         self.change_directory(|reply| DirectoryMessage::SetDefault { new, reply })
             .await
     }
 
-    /// Lets a later server with the name of a removed one count as new.
+    /// Takes from a new server what an interrupted removal has left of a former one.
     ///
     /// # Errors
     /// When the store fails.
     pub async fn forget_server(&self, name: &str) -> Result<(), AccessError> {
-        let policy = self.policy().load_full();
-        if !policy.access_default().closed
-            && policy.groups().all(|group| group.delegation.owns.is_empty())
-            && policy
-                .rules()
-                .all(|rule| rule.definition.except_servers.is_none())
-        {
-            return Ok(());
-        }
+        self.forget(name, false).await
+    }
+
+    /// Lets a later server with the name of a removed one count as new: it inherits no owner and no allow rule.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn forget_removed_server(&self, name: &str) -> Result<(), AccessError> {
+        self.forget(name, true).await
+    }
+
+    async fn forget(&self, name: &str, is_removed: bool) -> Result<(), AccessError> {
         let name = name.to_owned();
-        self.change_directory(|reply| DirectoryMessage::ForgetServer { name, reply })
-            .await
+        self.change_directory(|reply| DirectoryMessage::ForgetServer {
+            name,
+            is_removed,
+            reply,
+        })
+        .await
     }
 
     pub(super) async fn change_directory<T: Send>(

@@ -25,7 +25,7 @@ impl UserDirectory {
         lists.find(|rule| BTreeSet::from_iter(&rule.definition.callers) == callers)
     }
 
-    /// The lists that are removed with a user, because they name no other caller. Those of an active user with an account stay: the
+    /// The lists and grants that are removed with a user, because they name no other caller. Those of an active user with an account stay: the
     /// person could sign in again, and would have every server.
     pub(super) fn server_lists_ending_with(&self, gone: &RuleCaller) -> Vec<RuleId> {
         let RuleCaller::User(name) = gone else {
@@ -38,7 +38,7 @@ impl UserDirectory {
             return Vec::new();
         }
         let is_own = |rule: &&AccessRule| {
-            rule.definition.except_servers.is_some()
+            (rule.definition.except_servers.is_some() || rule.definition.is_grant())
                 && rule.definition.callers.iter().all(|caller| caller == gone)
         };
         self.rules.values().filter(is_own).map(|rule| rule.id).collect()

@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use troupe_policy::ServerDefaults;
 use troupe_protocol::access::{
-    AccessDefault, AccessRule, Delegation, Group, LinkedAccount, NewAccessRule, NewGroup, NewUser,
-    RuleCaller, RuleEffect, RuleId, User, UserId, UserPatch,
+    AccessRule, Delegation, Group, LinkedAccount, NewAccessRule, NewGroup, NewUser, RuleCaller, RuleEffect,
+    RuleId, User, UserId, UserPatch,
 };
 use troupe_protocol::capacity::Capacity;
 use troupe_protocol::time::Timestamp;
@@ -49,7 +50,9 @@ pub(in crate::access) struct UserDirectory {
     linked: HashMap<UserId, UserId>,
     pub groups: BTreeMap<String, Group>,
     pub invitations: HashMap<TokenHash, InvitationRecord>,
-    pub default: AccessDefault,
+    pub default: ServerDefaults,
+    /// False while `default` is that of a release whose new servers were open.
+    pub is_default_migrated: bool,
     /// The settings of this node.
     pub capacity: Capacity,
     /// By the own users of the accounts.

@@ -72,6 +72,8 @@ impl KeyRecord {
             name: self.name.clone(),
             role: self.role,
             user: self.user,
+            acts_for: self.acts_for,
+            sponsor: self.sponsor,
             scope: self.scope.clone(),
             expires_at: self.expires_at,
             is_self_made: self.is_self_made,

@@ -1,17 +1,18 @@
 //! The preview of changes to access rules, and the default for new servers.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::{Json, extract::State};
 use serde::Deserialize;
 use troupe_edge::{ApiError, ApiJson, ApiQuery, ApiResult, Caller};
 use troupe_identity::access::AccessError;
-use troupe_policy::{ImpactScope, Policy, compares_paths_as_text, impact_of};
+use troupe_policy::{ImpactScope, Policy, PolicyRecords, compares_paths_as_text, impact_of};
 use troupe_protocol::pattern::matches;
 use troupe_protocol::{
     access::{
-        AccessChange, AccessDefault, AccessImpact, AccessMatrix, NewAccessDefault, NewAccessRule, Principal,
-        Role, RuleCaller, RuleEffect,
+        AccessChange, AccessDefault, AccessImpact, AccessMatrix, AccessRule, NewAccessDefault, NewAccessRule,
+        Principal, Role, RuleCaller, RuleEffect, RuleId,
     },
     error::Code,
     known_fields::KnownFields,
@@ -20,6 +21,7 @@ use troupe_protocol::{
 };
 use troupe_registry::{RegistryError, VirtualServer};
 use troupe_runtime::blocking;
+use ulid::Ulid;
 use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
@@ -48,6 +50,8 @@ async fn preview_access(
     let mut existing_rule = None;
     let mut named = Vec::new();
     let mut added = None;
+    let servers = callable_servers(&state);
+    let former_rules: Vec<&AccessRule> = before.rules().collect();
     match change {
         AccessChange::Add(new) => {
             state.check_manages(&caller.principal, &new)?;
@@ -57,7 +61,7 @@ async fn preview_access(
             named = rule.definition.servers.clone();
             existing_rule = before.rule(rule.id).map(|known| known.id);
             records.rules.retain(|known| known.id != rule.id);
-            added = Some(rule.definition.clone());
+            added = Some(rule.clone());
             records.rules.push(rule);
         }
         AccessChange::Remove(id) => {
@@ -72,16 +76,21 @@ async fn preview_access(
                 "only administrators change the default for new servers",
             ));
         }
-        AccessChange::Default(new) => records.default = default_after(&state, &before, new),
+        AccessChange::Default(new) => records.default = records.default.after(new, &servers, &former_rules),
     }
+    let rules: Vec<&AccessRule> = records.rules.iter().collect();
+    records.default.follow_rules(&former_rules, &rules, &servers);
     let known = known(&state, &caller.principal, &before, named);
     let compared = blocking(move || {
+        if let Some(rule) = &added {
+            add_grants(&state, &mut records, rule, &before, &known);
+        }
         let after = Policy::new(records);
         let mut impact = impact_of(&before, &after, &known);
         if let Some(rule) = added {
             impact
                 .warnings
-                .extend(check_for_mistakes(&state, &after, &rule, &known));
+                .extend(check_for_mistakes(&state, &after, &rule.definition, &known));
         }
         impact
     });
@@ -92,6 +101,29 @@ async fn preview_access(
         existing_rule,
         ..impact
     }))
+}
+
+/// Adds the allow rules that would come with a list of the only servers.
+fn add_grants(
+    state: &ApiState,
+    records: &mut PolicyRecords,
+    list: &AccessRule,
+    before: &Policy,
+    known: &ImpactScope,
+) {
+    if list.definition.except_servers.is_none() {
+        return;
+    }
+    let former = before.rule(list.id).map(|former| &former.definition);
+    let policy = Policy::new(records.clone());
+    for definition in policy.analysis().grants_for(&list.definition, former, known) {
+        records.rules.push(AccessRule {
+            id: RuleId::from_ulid(Ulid::generate()),
+            opens_virtual_servers: virtual_names(state, &definition),
+            definition,
+            ..list.clone()
+        });
+    }
 }
 
 /// The rows of a matrix.
@@ -280,7 +312,7 @@ pub(super) fn never_matching(rule: &NewAccessRule) -> Vec<String> {
     warnings
 }
 
-/// Returns whether new servers are closed until an allow rule opens them.
+/// Returns whom new servers serve without an allow rule.
 #[utoipa::path(
     get, path = "/api/v1/access/default", tag = "access", responses((status = 200, body = AccessDefault))
 )]
@@ -292,7 +324,8 @@ async fn show_access_default(State(state): State<ApiState>, caller: Caller) -> J
     Json(default)
 }
 
-/// Closes or opens new servers by default, on all nodes. Closing changes nothing for the servers that exist.
+/// Sets whom new servers serve without an allow rule, on all nodes. Opening also opens the servers that have no allow
+/// rule; closing leaves the open servers open.
 #[utoipa::path(
     put, path = "/api/v1/access/default", tag = "access", request_body = NewAccessDefault,
     responses((status = 200, body = AccessDefault))
@@ -302,32 +335,22 @@ async fn set_access_default(
     caller: Caller,
     ApiJson(new): ApiJson<NewAccessDefault>,
 ) -> ApiResult<Json<AccessDefault>> {
-    let default = default_after(&state, &state.access.policy().load(), new);
-    let audited = state.auditing(
-        &caller,
-        "access.default",
-        if new.closed { "closed" } else { "open" },
-    );
-    let set = state.access.set_default(default).await;
+    let subject = match (new.closed, new.admins) {
+        (false, _) => "open",
+        (true, true) => "admins",
+        (true, false) => "closed",
+    };
+    let audited = state.auditing(&caller, "access.default", subject);
+    let set = state.access.set_default(new).await;
     audited.ended(&set);
     Ok(Json(set?))
 }
 
-fn default_after(state: &ApiState, policy: &Policy, new: NewAccessDefault) -> AccessDefault {
-    if !new.closed {
-        return AccessDefault::default();
-    }
+/// An entry of a catalogue is not a server yet.
+fn callable_servers(state: &ApiState) -> BTreeSet<String> {
     let registry = state.registry.view();
-    // An entry of a catalogue is not a server yet.
     let servers = registry
         .entries()
         .filter(|entry| entry.operation.transport.is_some());
-    let open = servers.map(|entry| entry.name.to_string());
-    match policy.access_default() {
-        current if current.closed => current.clone(),
-        _ => AccessDefault {
-            closed: true,
-            open_servers: open.filter(|name| !policy.analysis().is_closed(name)).collect(),
-        },
-    }
+    servers.map(|entry| entry.name.to_string()).collect()
 }

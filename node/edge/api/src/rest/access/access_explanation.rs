@@ -159,11 +159,9 @@ async fn explained(
             closed_by = explainer.closing_rules(caller.via(), server.as_str());
             reason = format!("{reason}. {}", describe_closing(&closed_by));
         }
-        DecisionReason::ClosedByDefault => {
+        DecisionReason::AdminsOnly | DecisionReason::ClosedByDefault => {
             let name = principal.virtual_server().unwrap_or(server);
-            reason = format!(
-                "{reason} (`troupe access default`). To open the server, run `troupe access allow CALLERS {name}`"
-            );
+            reason = format!("{reason}. To share the server, run `troupe access allow CALLERS {name}`");
         }
         _ => {}
     }

@@ -7,6 +7,7 @@ pub(crate) mod approvals;
 pub(crate) mod audit;
 pub(crate) mod client_summary;
 pub(super) mod consent;
+pub(crate) mod granting;
 pub(super) mod guards;
 pub(crate) mod key_descendants;
 pub(crate) mod key_rotation;
@@ -16,6 +17,9 @@ pub(crate) mod on_behalf;
 pub(crate) mod secrets;
 mod server_callers;
 pub(crate) mod session;
+mod upgrade;
+
+pub use upgrade::upgrade_child;
 
 use std::collections::HashMap;
 
@@ -115,6 +119,9 @@ async fn create_user(
     let created = state.access.create_user(new, account, &caller.principal).await;
     audited.ended(&created);
     let user = created?;
+    if let Some(rule) = &rule {
+        granting::grant_listed(&state, &caller, rule, None).await?;
+    }
     let warnings = match rule {
         Some(rule) => access_changes::warn_of_stored_rule(&state, &caller.principal, rule).await,
         None => ChangeWarnings(Vec::new()),
@@ -403,10 +410,13 @@ async fn add_rule(
     state.check_manages(&caller.principal, &new)?;
     access_changes::check_rule(&state, &new)?;
     let opens = access_changes::virtual_names(&state, &new);
+    let before = state.access.policy().load_full();
     let audited = state.auditing(&caller, "access.add", &new.describe());
     let added = state.access.add_rule(new, opens, false, &caller.principal).await;
     audited.ended(&added);
     let rule = added?;
+    let former = before.rule(rule.id).map(|former| former.definition.clone());
+    granting::grant_listed(&state, &caller, &rule.definition, former).await?;
     let warnings =
         access_changes::warn_of_stored_rule(&state, &caller.principal, rule.definition.clone()).await;
     Ok((StatusCode::CREATED, Extension(warnings), Json(rule)))

@@ -30,6 +30,7 @@ use troupe_runtime::Deadline;
 use troupe_setup::kinds::{CatalogKind, ObjectError};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
+use crate::rest::access::granting::grant_requested;
 use crate::rest::servers;
 use crate::state::ApiState;
 use crate::status::findings::ChangeWarnings;
@@ -169,7 +170,7 @@ async fn show_entry(
     Ok(Json(detail))
 }
 
-/// Installs an entry: tests its server, saves it, and approves the requests for the entry.
+/// Installs an entry: tests its server, saves it, and approves the requests for the entry, whose users may then call it.
 #[utoipa::path(
     post, path = "/api/v1/catalog-entries/{name}/install", tag = "catalogs", params(("name" = String, Path), CatalogEntryQuery),
     request_body = Install, responses((status = 201, body = ServerDetail))
@@ -192,8 +193,13 @@ async fn install_entry(
         audited.set_subject(&installed.name);
     }
     audited.ended(&installed);
-    let InstalledServer { name, data_folder } = installed?;
+    let InstalledServer {
+        name,
+        data_folder,
+        requesters,
+    } = installed?;
     servers::forget_former(&state, &name).await?;
+    let not_granted = grant_requested(&state, &caller, name.as_str(), &requesters).await;
     let mut detail = servers::detail_of(&state, &name, &caller).await?;
     let entered = EnteredValues::new(&request.values, &request.env, &request.args);
     let mut warnings = Vec::from_iter(data_folder.map(|folder| {
@@ -203,6 +209,7 @@ async fn install_entry(
             state.cluster.name_of(state.node_id)
         )
     }));
+    warnings.extend(not_granted);
     if let Some(server) = state.registry.view().get(name.as_str()) {
         warnings.extend(state.installer.sandbox_warnings(&server, entered.clone()).await);
     }
@@ -351,13 +358,15 @@ async fn upgrade_server(
     Ok(Json(upgraded).into_response())
 }
 
-/// Returns the restrictions that a sandbox with allowed hosts has on this node.
+/// Returns the restrictions that a sandbox with allowed hosts has on this node, and that of commands without one.
 #[utoipa::path(get, path = "/api/v1/sandbox", tag = "servers", responses((status = 200, body = Vec<Restriction>)))]
 async fn show_sandbox(State(state): State<ApiState>) -> Json<Vec<Restriction>> {
     let sandboxes = state.upstreams.sandboxes();
-    Json(Restriction::all(
+    let mut all = Restriction::all(
         sandboxes.support().await,
         state.config.upstream.sandbox_proxy,
         sandboxes.namespace_remedies().await.as_deref(),
-    ))
+    );
+    all.extend(sandboxes.confinement().await);
+    Json(all)
 }

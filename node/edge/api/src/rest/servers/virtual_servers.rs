@@ -154,7 +154,7 @@ async fn remove_virtual_server(
     removed?;
     // A server of the same name keeps its place in the lists of the only servers.
     if state.registry.view().entry(name.as_str()).is_none() {
-        state.access.forget_server(name.as_str()).await?;
+        state.access.forget_removed_server(name.as_str()).await?;
     }
     Ok(StatusCode::NO_CONTENT)
 }

@@ -12,10 +12,8 @@ mod users;
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
-use troupe_policy::Policy;
-use troupe_protocol::access::{
-    AccessDefault, AccessRule, NewAccessRule, Role, RuleCaller, RuleId, User, UserKind,
-};
+use troupe_policy::{Policy, ServerDefaults};
+use troupe_protocol::access::{AccessRule, NewAccessRule, Role, RuleCaller, RuleId, User, UserKind};
 use troupe_protocol::setup::{GroupSetup, Setup, UserSetup};
 use troupe_runtime::clock;
 use troupe_store::RecordBatch;
@@ -36,6 +34,10 @@ pub struct DirectoryDraft {
     providers_state_roles: bool,
     /// The groups whose members an identity provider manages.
     provisioned_groups: HashSet<String>,
+    /// `None` if it is yet to be migrated.
+    stored_default: Option<ServerDefaults>,
+    /// The servers that existed before the draft, by their present names.
+    former_servers: BTreeSet<String>,
     pub batch: RecordBatch,
     /// Where the result differs from what the setup says or suggests.
     pub notes: Vec<String>,
@@ -47,7 +49,10 @@ impl DirectoryDraft {
     /// # Errors
     /// When the store cannot read them.
     pub fn read(access: &AccessHandle, providers_state_roles: bool) -> Result<Self, AccessError> {
-        let state = access.trees.read()?;
+        let mut state = access.trees.read()?;
+        let directory = state.directory_mut();
+        let stored_default = directory.is_default_migrated.then(|| directory.default.clone());
+        directory.default = access.trees.directory.defaults(directory)?;
         let mut rule_ids = BTreeMap::new();
         let mut rules = Vec::from_iter(state.directory().rules.values());
         rules.sort_by_key(|rule| rule.definition.name.is_none());
@@ -67,6 +72,8 @@ impl DirectoryDraft {
             rule_ids,
             providers_state_roles,
             provisioned_groups: access.trees.directory.provisioned.group_names()?,
+            stored_default,
+            former_servers: access.trees.directory.stored_servers()?,
             batch: RecordBatch::default(),
             notes: Vec::new(),
         })
@@ -75,7 +82,7 @@ impl DirectoryDraft {
     /// Sets `access`, `groups`, `users` and `rules`.
     pub fn export_into(&self, setup: &mut Setup) {
         let directory = self.state.directory();
-        setup.access = Some(directory.default.clone());
+        setup.access = Some(directory.default.default.clone());
         let groups = directory.groups.values();
         setup.groups = groups
             .map(|group| {
@@ -123,8 +130,8 @@ impl DirectoryDraft {
         rule.definition.name.is_none().then_some(rule.id)
     }
 
-    pub fn access_default(&self) -> &AccessDefault {
-        &self.state.directory().default
+    pub fn rules(&self) -> Vec<AccessRule> {
+        self.state.directory().rules.values().cloned().collect()
     }
 
     pub fn policy(&mut self) -> Policy {

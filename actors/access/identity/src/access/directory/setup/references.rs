@@ -7,7 +7,29 @@ use super::DirectoryDraft;
 use crate::access::AccessError;
 
 impl DirectoryDraft {
+    /// [`Self::put_default`] must follow.
+    pub fn rename_server(&mut self, old: &str, new: &str) {
+        self.state.directory_mut().default.rename(old, new);
+        if self.former_servers.remove(old) {
+            self.former_servers.insert(new.to_owned());
+        }
+    }
+
+    /// [`Self::put_default`] must follow.
     pub fn forget_server(&mut self, name: &str) -> Result<(), AccessError> {
+        self.state.directory_mut().default.forget(name);
+        self.former_servers.remove(name);
+        for (id, rule) in self.state.directory().allow_rules_without(name) {
+            let rules = &mut self.state.directory_mut().rules;
+            if let Some(rule) = rule {
+                self.trees.directory.put_rule(&mut self.batch, &rule)?;
+                rules.insert(id, rule);
+            } else {
+                self.trees.directory.remove_rule(&mut self.batch, id);
+                rules.remove(&id);
+                self.rule_ids.retain(|_, known| *known != id);
+            }
+        }
         for group in self.state.directory().without_server(name) {
             self.trees.directory.put_group(&mut self.batch, &group)?;
             self.state
@@ -38,7 +60,7 @@ impl DirectoryDraft {
         Ok(())
     }
 
-    /// Stores the rules, groups and default of an export in which a rename has replaced `old` by `new`. Unlike with
+    /// Takes the rules, groups and default of an export in which a rename has replaced `old` by `new`. Unlike with
     /// [`Self::put_rule`], a rule stays that of its owner, and opens no further virtual server.
     pub fn take_references(
         &mut self,
@@ -70,9 +92,10 @@ impl DirectoryDraft {
         for (name, group) in &export.groups {
             self.put_group(name, group, by)?;
         }
-        export
-            .access
-            .as_ref()
-            .map_or(Ok(()), |access| self.put_default(access))
+        if let Some(access) = &export.access {
+            let defaults = &mut self.state.directory_mut().default;
+            *defaults = defaults.clone().with_default(access.clone());
+        }
+        Ok(())
     }
 }

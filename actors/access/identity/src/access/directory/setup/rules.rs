@@ -1,6 +1,6 @@
 //! The changes of access rules, and of the default for new servers, in a draft.
 
-use troupe_protocol::access::{AccessDefault, NewAccessRule, RuleCaller};
+use troupe_protocol::access::{AccessDefault, AccessRule, NewAccessRule, RuleCaller};
 use troupe_runtime::clock;
 
 use super::DirectoryDraft;
@@ -8,16 +8,33 @@ use crate::access::AccessError;
 use crate::access::directory::state::opening;
 
 impl DirectoryDraft {
-    pub fn put_default(&mut self, new: &AccessDefault) -> Result<(), AccessError> {
-        let new = if new.closed {
-            new.clone()
-        } else {
-            AccessDefault::default()
-        };
-        if self.state.directory().default != new {
-            self.trees.directory.put_default(&mut self.batch, &new)?;
-            self.state.directory_mut().default = new;
+    /// Stores the default, if the setup has one, and keeps the servers closed that have lost one of the `former` rules. The last
+    /// step of a draft.
+    pub fn put_default(
+        &mut self,
+        new: Option<&AccessDefault>,
+        former: &[AccessRule],
+    ) -> Result<(), AccessError> {
+        let directory = self.state.directory();
+        let before: Vec<&AccessRule> = former.iter().collect();
+        let after = directory.all_rules();
+        let mut defaults = directory.default.clone();
+        let kept_closed = defaults.follow_rules(&before, &after, &self.former_servers);
+        if let Some(new) = new {
+            // The next apply of the same files would open it.
+            let is_listed = |server: &&String| new.closed && new.open_servers.contains(server);
+            if let Some(server) = kept_closed.iter().find(is_listed) {
+                return Err(AccessError::Rule(format!(
+                    "{server} loses an allow rule, and is still in `open_servers`; remove it there, and to keep it open add an \
+                     allow rule for `everyone`"
+                )));
+            }
+            defaults = defaults.changed_to(new.clone(), &self.former_servers, &after);
         }
+        if self.stored_default.as_ref() != Some(&defaults) {
+            self.trees.directory.put_default(&mut self.batch, &defaults)?;
+        }
+        self.state.directory_mut().default = defaults;
         Ok(())
     }
 
