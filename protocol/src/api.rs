@@ -430,7 +430,7 @@ pub enum MemberCommand {
     Drill,
 }
 
-/// The header of a request for a backup or a restore with the passphrase or key for its secrets.
+/// The header of a request for a backup or a restore with its passphrase or key.
 pub const BACKUP_KEY_HEADER: &str = "troupe-backup-key";
 
 /// Result of a restore.
@@ -444,7 +444,7 @@ pub struct Restored {
     pub removed: u64,
     /// Number of records that were the same as in the backup.
     pub unchanged: u64,
-    /// Whether the secrets were restored. Secrets of another cluster require its passphrase or key.
+    /// Whether the secrets were restored.
     pub with_secrets: bool,
     /// Names of secrets that were not restored and must be set again.
     #[serde(default)]
@@ -461,6 +461,9 @@ pub struct Restored {
     /// Servers whose private home folders are missing from the backup, or older than the backup.
     #[serde(default)]
     pub homes_incomplete: Vec<String>,
+    /// Servers that can keep files outside a private home folder. The backup lacks those files, and the restore has left them alone.
+    #[serde(default)]
+    pub servers_with_outside_files: Vec<String>,
     /// Restored keys that were renamed, because another key has the same name.
     #[serde(default)]
     pub keys_renamed: Vec<KeyRenamed>,

@@ -78,6 +78,7 @@ test("a client is connected with a copied configuration, and its step gets a tic
   const done = async () => (await steps.filter({ has: page.getByLabel("done") }).allInnerTexts()).map((text) => text.trim());
   await steps.nth(4).waitFor();
   assert.deepEqual(await done(), []);
+  await node.reserveNewServers();
   await node.addServer("billing", servers.troubled);
   await steps.getByRole("link", { name: "Connect a client" }).click();
   await page.getByLabel("Client", { exact: true }).selectOption("Cursor");
@@ -172,7 +173,8 @@ test("a downloaded backup undoes the change of a server's title", async () => {
   const dialog = page.getByRole("dialog");
   await visit(page, "/console/nodes");
   await press(page, "Download a backup");
-  await dialog.getByLabel("Passphrase").fill("Grüße aus Köln???>>>");
+  await dialog.getByLabel("Passphrase", { exact: true }).fill("Grüße aus Köln???>>>");
+  await dialog.getByLabel("Repeat the passphrase").fill("Grüße aus Köln???>>>");
   const [backup] = await Promise.all([page.waitForEvent("download"), press(dialog, "Download")]);
   await visit(page, "/registry/servers/billing");
   await press(page, "Edit");

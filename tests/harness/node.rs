@@ -1,5 +1,6 @@
 //! A running node: a real `troupe` process on a free port with a data folder of its own.
 
+mod backup;
 mod lifecycle;
 mod options;
 mod servers;
@@ -36,6 +37,8 @@ pub struct Node {
     options: NodeOptions,
     join: Option<String>,
     has_given_key: bool,
+    /// Whether the last start may have created a cluster.
+    is_founding: bool,
     folder: TempDir,
 }
 

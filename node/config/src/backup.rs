@@ -16,7 +16,7 @@ pub struct BackupConfig {
     pub files_max: Bounded<1, 10_000>,
     /// Whether backups contain the files of documents.
     pub documents: bool,
-    /// File with a passphrase that encrypts the backups; empty: none.
+    /// File with the passphrase that encrypts the backups. A schedule without one goes on in clear text, with an error in the status.
     pub passphrase_file: String,
 }
 

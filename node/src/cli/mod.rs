@@ -123,8 +123,7 @@ enum Command {
     ///
     /// The command reconnects after a restart of the node. While that node is down, the command uses the other nodes in
     /// members.json in the data folder. These nodes must accept clients from this machine (--listen) and need TLS, with a
-    /// certificate for their address or for `edge.public_url`. With --node, the command uses only this address; an http://
-    /// address gets the key unencrypted.
+    /// certificate for their address or for `edge.public_url`. With --node, the command uses only this address.
     Connect(connect::ConnectArgs),
     /// Connect or disconnect MCP clients on this machine, such as Claude, Cursor and VS Code.
     #[command(subcommand)]
@@ -140,8 +139,8 @@ enum Command {
     Event(event::EventCommand),
     /// Back up the whole cluster to one file, or verify a backup.
     ///
-    /// The file contains servers, users, keys, access rules, limits, secrets, conversations and documents. Without
-    /// --passphrase-file, only the secrets are encrypted, so protect the file like the data folder. `troupe backup verify
+    /// The file contains servers, users, keys, access rules, limits, secrets, conversations and documents. A passphrase
+    /// encrypts it: a terminal asks for one, and a script needs --passphrase-file. `troupe backup verify
     /// FILE` checks an existing backup and needs no running node.
     Backup(backup::BackupArgs),
     /// Replace the data of the cluster with a backup.

@@ -195,12 +195,16 @@ async fn observations_can_be_limited_to_one_node() {
     unconfirmed.problem(422, "T7005");
 }
 
+pub(super) fn with_passphrase(request: http::request::Builder) -> http::request::Builder {
+    request.header("troupe-backup-key", "passphrase:Y29ycmVjdCBob3JzZSBiYXR0ZXJ5")
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restore_replaces_later_changes() {
     let bed = Bed::new().await;
     let server = |name: &str| json!({ "name": name, "command": "true", "enabled": false }).to_string();
     bed.post("/api/v1/servers", server("kept")).await;
-    let request = bed.request(Method::GET, "/api/v1/cluster/backup");
+    let request = with_passphrase(bed.request(Method::GET, "/api/v1/cluster/backup"));
     let response = bed
         .router
         .clone()
@@ -424,7 +428,7 @@ async fn a_backup_of_another_cluster_keeps_existing_keys() {
     let lost = Bed::new().await;
     let alice = json!({ "name": "alice", "role": "admin" }).to_string();
     let alices_key = lost.post("/api/v1/keys", alice).await.json()["key"].clone();
-    let request = lost.request(Method::GET, "/api/v1/cluster/backup");
+    let request = with_passphrase(lost.request(Method::GET, "/api/v1/cluster/backup"));
     let response = lost.router.clone().oneshot(request.body(Body::empty()).unwrap());
     let backup = response
         .await
@@ -437,9 +441,9 @@ async fn a_backup_of_another_cluster_keeps_existing_keys() {
 
     let bed = Bed::new().await;
     let path = "/api/v1/cluster/restore?confirm=replace-everything";
-    let restore = bed.request(Method::POST, path).body(Body::from(backup)).unwrap();
-    let restored = bed.send(restore).await.json();
-    assert_eq!(restored["with_secrets"], false, "{restored}");
+    let restore = with_passphrase(bed.request(Method::POST, path));
+    let restored = bed.send(restore.body(Body::from(backup)).unwrap()).await.json();
+    assert_eq!(restored["with_secrets"], true, "{restored}");
     let me = bed.get("/api/v1/me").await;
     assert_eq!(me.status, StatusCode::OK, "the node's own key: {}", me.text);
     let alice = Bed {

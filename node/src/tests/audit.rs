@@ -2,6 +2,7 @@
 
 use troupe_store::life_cycle::LifeCycle;
 
+use super::api::with_passphrase;
 use super::*;
 
 async fn events(bed: &Bed, query: &str) -> Vec<Value> {
@@ -87,7 +88,7 @@ async fn a_restore_keeps_the_entries_of_both_clusters() {
     let new = Bed::new().await;
     old.post("/api/v1/users", r#"{"name":"ada"}"#).await;
     new.post("/api/v1/users", r#"{"name":"ben"}"#).await;
-    let request = old.request(Method::GET, "/api/v1/cluster/backup");
+    let request = with_passphrase(old.request(Method::GET, "/api/v1/cluster/backup"));
     let response = old
         .router
         .clone()
@@ -98,7 +99,8 @@ async fn a_restore_keeps_the_entries_of_both_clusters() {
     old.post("/api/v1/users", r#"{"name":"cleo"}"#).await;
     // In the other cluster, the restore itself creates ada, and has an entry for that.
     for (bed, creations) in [(&old, 2), (&new, 3)] {
-        let request = bed.request(Method::POST, "/api/v1/cluster/restore?confirm=replace-everything");
+        let request =
+            with_passphrase(bed.request(Method::POST, "/api/v1/cluster/restore?confirm=replace-everything"));
         let restored = bed.send(request.body(Body::from(backup.clone())).unwrap()).await;
         assert_eq!(restored.status, StatusCode::OK, "{}", restored.text);
         assert_eq!(events(bed, "action=user.create").await.len(), creations);

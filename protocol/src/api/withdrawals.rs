@@ -14,14 +14,29 @@ pub struct KeptWithdrawals {
     pub revoked_keys: Vec<String>,
     /// Names of keys that keep their present secret.
     pub rotated_keys: Vec<String>,
-    /// Names of users who stay deactivated.
+    /// Names of users who were deactivated or removed, and stay deactivated.
     pub deactivated_users: Vec<String>,
+    /// Names of users who keep a lower role than in the backup, or stay out of groups that they have left.
+    #[serde(default)]
+    pub demoted_users: Vec<String>,
+    /// Names of groups that stay without the claims, owned servers or delegated rights that were taken from them.
+    #[serde(default)]
+    pub demoted_groups: Vec<String>,
     /// Names of users who keep an end date that the backup does not have.
     #[serde(default)]
     pub ending_users: Vec<String>,
     /// Names of users with an end date whom the backup lacks. Their accounts are refused until they are added and activated again.
     #[serde(default)]
     pub barred_users: Vec<String>,
+    /// Later deny and ask rules, and rules that were made stricter. Each has its ID and its text.
+    #[serde(default)]
+    pub kept_rules: Vec<String>,
+    /// Allow rules that were removed. They return as ended rules, which only keep their servers closed.
+    #[serde(default)]
+    pub ended_rules: Vec<String>,
+    /// Rules that were changed in other ways, as they were before the restore. They are as in the backup now.
+    #[serde(default)]
+    pub reverted_rules: Vec<String>,
     /// Pseudonyms of users who were erased again.
     pub erased_users: Vec<String>,
     /// Nodes that still have local data of these users. They erase it when they can.

@@ -52,7 +52,7 @@ async fn a_restore_records_what_it_gives_back_and_a_rename_keeps_the_history() {
     let path = |name: &str| node.scratch().join(name).display().to_string();
     node.cli(&["user", "add", "ada"]).await.ok();
     node.cli(&["key", "add", "laptop", "--user", "ada"]).await.ok();
-    node.cli(&["backup", &path("backup")]).await.ok();
+    node.back_up(&path("backup")).await;
     node.cli(&["key", "revoke", "laptop"]).await.ok();
     node.cli(&["user", "deactivate", "ada"]).await.ok();
     node.cli(&[

@@ -3,10 +3,12 @@
 //! Only the log's snapshot is compressed, and the search unpacks it. Records are JSON, and homes are plain tar archives: in chunks, or whole in backups.
 //! Secrets and the parameters of long calls are encrypted. The search of the test proves this by finding each word first.
 
+use std::io::{Read, Write};
 use std::path::PathBuf;
 
 use reqwest::Method;
 use serde_json::{Value, json};
+use troupe_secrets::vault::BackupKey;
 use troupe_tests::cluster::{SETTLED_WITHIN, notes, servers::first_answer};
 use troupe_tests::conversation::ended_turn;
 use troupe_tests::files::files_containing;
@@ -42,6 +44,17 @@ async fn download(api: &Api, path: &str) -> Vec<u8> {
     let response = api.request(Method::GET, path).send().await.unwrap();
     assert_eq!(response.status(), 200, "{path}");
     response.bytes().await.unwrap().to_vec()
+}
+
+/// The contents of a new backup, as its passphrase shows them.
+pub async fn decrypted_backup(api: &Api) -> Vec<u8> {
+    let mut file = tempfile::tempfile().unwrap();
+    file.write_all(&api.download_backup().await).unwrap();
+    let key = BackupKey::Passphrase(Node::BACKUP_PASSPHRASE.into());
+    let mut contents = Vec::new();
+    let mut backup = troupe_backup::open(file, &[key]).unwrap();
+    backup.read_to_end(&mut contents).unwrap();
+    contents
 }
 
 async fn add_user(node: &Node, name: &str) -> Api {
@@ -143,7 +156,7 @@ async fn an_erased_person_leaves_no_words_on_any_node() {
         () = wait_approval(&first.api, BEN) => {}
     }
 
-    let backup = download(&first.api, "/api/v1/cluster/backup").await;
+    let backup = decrypted_backup(&first.api).await;
     for (place, folder, nodes) in [
         ("chat", "", 3),
         ("document", "", 3),
@@ -180,7 +193,7 @@ async fn an_erased_person_leaves_no_words_on_any_node() {
     }
     first.cli(&["node", "compact"]).await.ok();
 
-    let backup = download(&first.api, "/api/v1/cluster/backup").await;
+    let backup = decrypted_backup(&first.api).await;
     assert!(!has(&backup, ADA) && !has(&backup, "adeline"));
     for node in &cluster.nodes {
         assert_eq!(files_containing(&node.data(), ADA), Vec::<PathBuf>::new());

@@ -510,7 +510,7 @@ async fn after_a_restore_no_list_of_another_command_answers() {
     node.add_server("slow", &server.command(&["old"])).await;
     wait_stored(&node, SHARED_RECORD).await;
     let backup = node.scratch().join("backup").display().to_string();
-    node.cli(&["backup", &backup]).await.ok();
+    node.back_up(&backup).await;
     let command = server.command(&["new"]);
     let change = json!({ "command": command[0], "args": command[1..] });
     node.api.patch("/api/v1/servers/slow", &change).await.ok();

@@ -1,11 +1,15 @@
 //! Backups: written by hand and by schedule, restored into another cluster, and the recovery of the last node.
 
+mod defaults;
+
+use std::io::Read;
 use std::path::Path;
 use std::time::Duration;
 
 use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::sync::Mutex;
+use troupe_secrets::vault::BackupKey;
 use troupe_tests::api::Answer;
 use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::{Api, Cluster, Node, NodeOptions, eventually};
@@ -89,7 +93,7 @@ async fn a_backup_restores_documents_and_secrets_into_another_cluster() {
     let mut old = Node::start().await;
     plant(&old, &used).await;
     let document = add_document(&old.api).await;
-    let printed = old.cli(&["backup", backup]).await;
+    let printed = old.cli_with_passphrase(&["backup", backup]).await;
     assert!(printed.stderr.contains("1 secret, 1 document"), "{printed:?}");
     assert!(printed.ok().contains(" bytes to "));
     let verified = old.cli(&["backup", "verify", backup, "--json"]).await.json();
@@ -103,7 +107,13 @@ async fn a_backup_restores_documents_and_secrets_into_another_cluster() {
     );
     let misnamed = folder.path().join("verify");
     let printed = tokio::process::Command::new(troupe_tests::binary::path())
-        .args(["backup", "verify", "--data"])
+        .args([
+            "backup",
+            "verify",
+            "--passphrase-file",
+            &old.passphrase_file(),
+            "--data",
+        ])
         .arg(old.data())
         .current_dir(folder.path())
         .output()
@@ -122,7 +132,8 @@ async fn a_backup_restores_documents_and_secrets_into_another_cluster() {
     let secret = json!({ "value": "a-token-of-the-new-cluster" });
     new.nodes[0].api.put("/api/v1/secrets/token", &secret).await.ok();
     let restore = ["restore", backup, "--replace-everything"];
-    let said = new.nodes[0].cli(&restore).await.ok();
+    let without_secrets = [&restore[..], &["--without-secrets"]].concat();
+    let said = new.nodes[0].cli_with_passphrase(&without_secrets).await.ok();
     assert!(said.contains("troupe secret set token"), "{said}");
     assert!(said.contains("troupe key revoke \"admin-restored\""), "{said}");
     let names = key_names(&new.nodes[1].api).await;
@@ -142,7 +153,7 @@ async fn a_backup_restores_documents_and_secrets_into_another_cluster() {
         .cli(&[&restore[..], &["--key-file", utf8(&wrong)]].concat())
         .await
         .failed();
-    assert!(refused.contains("does not decrypt the secrets"), "{refused}");
+    assert!(refused.contains("missing or wrong"), "{refused}");
     let said = new.nodes[0]
         .cli(&[&restore[..], &["--key-file", utf8(&identity)]].concat())
         .await
@@ -169,9 +180,12 @@ async fn a_backup_restores_documents_and_secrets_into_another_cluster() {
     );
 
     // Back into the old cluster, which has no node of the name `node-1`.
-    new.nodes[0].cli(&["backup", second]).await.ok();
+    new.nodes[0].back_up(second).await;
     old.start_again().await;
-    let said = old.cli(&["restore", second, "--replace-everything"]).await.ok();
+    let said = old
+        .cli_with_passphrase(&["restore", second, "--replace-everything"])
+        .await
+        .ok();
     assert!(said.contains("troupe key revoke \"admin@node-1\""), "{said}");
     old.cli(&["key", "revoke", "admin@node-1"]).await.ok();
     old.cli(&["key", "revoke", "admin-restored"]).await.ok();
@@ -215,6 +229,15 @@ async fn a_document_without_its_file_fails_with_a_reason() {
     wait_document(&old.api, &document, "ready").await;
 }
 
+fn decrypted(file: &str) -> String {
+    let key = BackupKey::Passphrase(Node::BACKUP_PASSPHRASE.into());
+    let file = std::fs::File::open(file).expect("a file");
+    let mut backup = troupe_backup::open(file, &[key]).expect("a backup");
+    let mut bytes = Vec::new();
+    backup.read_to_end(&mut bytes).expect("its contents");
+    String::from_utf8_lossy(&bytes).into_owned()
+}
+
 fn holds(file: &str, word: &str) -> bool {
     String::from_utf8_lossy(&std::fs::read(file).expect("a file")).contains(word)
 }
@@ -223,8 +246,8 @@ fn holds(file: &str, word: &str) -> bool {
 async fn a_backup_with_a_passphrase_shows_nothing_and_restores_into_another_cluster() {
     const WORD: &str = "quillwort";
     let folder = tempfile::tempdir().expect("a temporary folder");
-    let paths = ["clear", "encrypted", "damaged", "right", "wrong"].map(|name| folder.path().join(name));
-    let [clear, backup, damaged, right, wrong] = paths.each_ref().map(|path| utf8(path));
+    let paths = ["encrypted", "damaged", "right", "wrong"].map(|name| folder.path().join(name));
+    let [backup, damaged, right, wrong] = paths.each_ref().map(|path| utf8(path));
     private_file(Path::new(right), "correct horse battery");
     private_file(Path::new(wrong), "another horse battery");
     let old = Node::start().await;
@@ -240,8 +263,8 @@ async fn a_backup_with_a_passphrase_shows_nothing_and_restores_into_another_clus
         .await
         .ok();
     eventually("the chat in a backup", SETTLED_WITHIN, async || {
-        old.cli(&["backup", clear]).await.ok();
-        holds(clear, WORD).then_some(())
+        old.back_up(backup).await;
+        decrypted(backup).contains(WORD).then_some(())
     })
     .await;
     let written = old
@@ -249,8 +272,9 @@ async fn a_backup_with_a_passphrase_shows_nothing_and_restores_into_another_clus
         .await
         .json();
     assert_eq!(written["contents"]["documents"], 1, "{written:#}");
+    let clear = decrypted(backup);
     for word in [WORD, "red shed", "handbook.txt"] {
-        assert!(holds(clear, word) && !holds(backup, word), "{word}");
+        assert!(clear.contains(word) && !holds(backup, word), "{word}");
     }
 
     let refused = old.cli(&["backup", right, "--passphrase-file", right]).await;
@@ -355,7 +379,16 @@ async fn a_backup_whose_passphrase_seals_only_the_key_still_restores() {
     assert_eq!(verified["encrypted"], false, "{verified:#}");
     assert_eq!(verified["opens_with_passphrase"], true, "{verified:#}");
     let restore = ["restore", backup, "--replace-everything", "--json"];
-    let restored = node.cli(&restore).await.json();
+    let refused = node.cli(&restore[..3]).await.failed();
+    assert!(refused.contains("--without-secrets"), "{refused}");
+    let identity = node.data().join("cluster").join("identity.json");
+    let wrong_key = [&restore[..3], &["--key-file", utf8(&identity)]].concat();
+    let refused = node.cli(&wrong_key).await.failed();
+    assert!(refused.contains("does not decrypt the secrets"), "{refused}");
+    let restored = node
+        .cli(&[&restore[..], &["--without-secrets"]].concat())
+        .await
+        .json();
     assert_eq!(restored["secrets_to_set"], json!(["token"]), "{restored:#}");
     let restore = [&restore[..], &["--passphrase-file", utf8(&passphrase)]].concat();
     let restored = node.cli(&restore).await.json();

@@ -73,7 +73,7 @@ async fn a_removed_node_decrypts_no_secret_that_is_set_after_a_rotation() {
     let node = &cluster.nodes[0];
     add_keeper(node, &used, "${secret:old}").await;
     let process = first_answer(&node.api, "keeper", "work", &json!({})).await;
-    node.cli(&["backup", utf8(&before)]).await.ok();
+    node.back_up(utf8(&before)).await;
     let said = node.cli(&["secret", "rotate-key"]).await.ok();
     assert!(
         said.contains("\n  old\n") && said.contains("certificate authority stays"),
@@ -89,7 +89,7 @@ async fn a_removed_node_decrypts_no_secret_that_is_set_after_a_rotation() {
     set(node, "new", "new-value").await;
     add_keeper(node, &used, "${secret:old} ${secret:new}").await;
     wait_written(&used, "old-value new-value").await;
-    node.cli(&["backup", utf8(&after)]).await.ok();
+    node.back_up(utf8(&after)).await;
 
     cluster.nodes[2].start_again().await;
     let joined = cluster.join().await;
@@ -126,7 +126,7 @@ async fn a_removed_node_decrypts_no_secret_that_is_set_after_a_rotation() {
     restore(&before, &identity).await.ok();
     wait_written(&used, "old-value").await;
     let refused = restore(&after, &identity).await.failed();
-    assert!(refused.contains("does not decrypt the secrets"), "{refused}");
+    assert!(refused.contains("the backup is encrypted"), "{refused}");
     restore(&after, &cluster.nodes[joined].data().join("vault.keys"))
         .await
         .ok();
@@ -155,7 +155,7 @@ async fn backups_from_before_and_after_a_rotation_restore_and_do_not_undo_it() {
     set(&node, "old", "old-value").await;
     set(&node, "new", "new-value").await;
     add_keeper(&node, &used, "${secret:old} ${secret:new}").await;
-    node.cli(&["backup", before]).await.ok();
+    node.back_up(before).await;
     node.cli(&["secret", "rotate-key"]).await.ok();
     node.cli(&["backup", after, "--passphrase-file", passphrase])
         .await
@@ -180,7 +180,7 @@ async fn backups_from_before_and_after_a_rotation_restore_and_do_not_undo_it() {
         node.cli(restore).await.ok();
         assert_decrypts(&node).await;
     }
-    node.cli(&["backup", again]).await.ok();
+    node.back_up(again).await;
     node.kill().await;
 
     let other = Node::start().await;
@@ -194,7 +194,7 @@ async fn backups_from_before_and_after_a_rotation_restore_and_do_not_undo_it() {
         utf8(&identity),
     ];
     let refused = other.cli(&restore_again).await.failed();
-    assert!(refused.contains("does not decrypt the secrets"), "{refused}");
+    assert!(refused.contains("the backup is encrypted"), "{refused}");
     let with_key = |key| ["restore", after, "--replace-everything", "--key-file", key];
     let refused = other.cli(&with_key(utf8(&identity))).await.failed();
     assert!(refused.contains("the backup is encrypted"), "{refused}");
@@ -213,9 +213,9 @@ async fn a_node_without_the_current_key_warns_and_gets_it_from_a_backup() {
     set(&node, "old", "old-value").await;
     set(&node, "new", "new-value").await;
     add_keeper(&node, &used, "${secret:old} ${secret:new}").await;
-    node.cli(&["backup", utf8(&before)]).await.ok();
+    node.back_up(utf8(&before)).await;
     node.cli(&["secret", "rotate-key"]).await.ok();
-    node.cli(&["backup", utf8(&after)]).await.ok();
+    node.back_up(utf8(&after)).await;
     node.kill().await;
     std::fs::copy(node.data().join("vault.keys"), &keys).expect("a copy");
     std::fs::remove_file(node.data().join("vault.keys")).expect("the file is there");
@@ -227,7 +227,7 @@ async fn a_node_without_the_current_key_warns_and_gets_it_from_a_backup() {
     assert!(warns().await);
 
     let refused = node
-        .cli(&["restore", utf8(&before), "--replace-everything"])
+        .cli_with_passphrase(&["restore", utf8(&before), "--replace-everything"])
         .await
         .failed();
     assert!(refused.contains("has not received the current key"), "{refused}");

@@ -15,6 +15,7 @@ use troupe_store::replicated::{RecordChange, records_of_chunk};
 
 use crate::error::BackupError;
 use crate::file::{BackupPart, BackupReader, ContentCounts, FileHeader};
+use crate::server_files::FilePlaces;
 
 /// Counts records, and remembers what a restore must know before it begins.
 #[derive(Default)]
@@ -25,6 +26,7 @@ pub(super) struct RecordCounts {
     /// The files that each document needs.
     documents: Vec<Vec<BlobId>>,
     pub(super) homes: Vec<SavedHome>,
+    servers: Vec<(String, FilePlaces)>,
     pub(super) audit_head: Option<ChainHead>,
 }
 
@@ -43,6 +45,7 @@ impl RecordCounts {
             Ok(Some(vault::backup::BackedUp::Key(vault))) => self.vault = Some(vault),
             Ok(None) | Err(_) => {}
         }
+        self.servers.extend(FilePlaces::of_record(change));
         if let Ok(Some(document)) = troupe_documents::backup::BackedUp::of(change) {
             self.documents.push(document.files().cloned().collect());
         }
@@ -57,7 +60,19 @@ impl RecordCounts {
         let is_incomplete =
             |home: &&SavedHome| home.is_incomplete || home.archive().is_some_and(|id| !has_file(id));
         let incomplete = self.homes.iter().filter(is_incomplete);
-        incomplete.map(|home| home.server.to_string()).collect()
+        let mut servers: Vec<String> = incomplete.map(|home| home.server.to_string()).collect();
+        let archived = self.homes.iter().filter(|home| home.archive().is_some());
+        let archived: HashSet<&str> = archived.map(|home| home.server.as_str()).collect();
+        let unrecorded = self.servers_with(FilePlaces::UnrecordedHome);
+        servers.extend(unrecorded.filter(|name| !archived.contains(name.as_str())));
+        servers.sort();
+        servers.dedup();
+        servers
+    }
+
+    fn servers_with(&self, places: FilePlaces) -> impl Iterator<Item = String> {
+        let servers = self.servers.iter().filter(move |(_, own)| *own == places);
+        servers.map(|(name, _)| name.clone())
     }
 
     /// What there is when these files are there.
@@ -67,6 +82,7 @@ impl RecordCounts {
         ContentCounts {
             homes: self.homes.iter().filter(|home| has_archive(home)).count() as u64,
             homes_incomplete: self.incomplete_homes(&has_file).len() as u64,
+            servers_with_outside_files: self.servers_with(FilePlaces::Outside).count() as u64,
             records: self.records,
             secrets: self.secrets.len() as u64,
             documents: self.documents.len() as u64,
@@ -92,6 +108,20 @@ impl VerifiedBackup {
     /// The servers whose home folder is missing, or is there only as an earlier copy.
     pub fn incomplete_homes(&self) -> Vec<String> {
         self.counts.incomplete_homes(|id| self.files.contains(id))
+    }
+
+    /// The servers that can keep files outside a private home folder, which no backup has.
+    pub fn servers_with_outside_files(&self) -> Vec<String> {
+        self.counts.servers_with(FilePlaces::Outside).collect()
+    }
+
+    /// Whether the backup and its passphrase bring back all secrets, and all files of documents and servers.
+    pub fn is_complete(&self) -> bool {
+        let contents = &self.contents;
+        (contents.secrets == 0 || self.header.vault_key.is_some())
+            && contents.documents_without_files == 0
+            && contents.homes_incomplete == 0
+            && contents.servers_with_outside_files == 0
     }
 }
 

@@ -51,9 +51,16 @@ pub enum BackupError {
         "the key or passphrase does not decrypt the secrets of this backup, so nothing was restored. Use the \
          passphrase of the backup or of the old vault (--passphrase-file), or cluster/identity.json of an \
          old node (--key-file). After a rotation of the key, use the passphrase of the backup, or vault.keys \
-         of an old node"
+         of an old node. To restore all but the secrets, add --without-secrets (in the API, without_secrets=true)"
     )]
     KeyWrong,
+    /// The backup is in clear text, and no key that the node has opens its secrets.
+    #[error(
+        "this cluster cannot decrypt the secrets of the backup ({secrets} in all), so nothing was restored. Use the \
+         passphrase of the backup or of the old vault (--passphrase-file), or cluster/identity.json of an old node, or its \
+         vault.keys after a rotation of the key (--key-file). To restore all but the secrets, add --without-secrets (in the API, without_secrets=true)"
+    )]
+    SecretsLocked { secrets: usize },
     /// The backup is encrypted, and no key opens it.
     #[error(
         "the backup is encrypted, and the passphrase or key is missing or wrong. Use the passphrase of the backup \
@@ -121,7 +128,7 @@ impl Coded for BackupError {
             Self::Withdrawals(error) => error.code,
             Self::KeepsChanging => Code::WriteConflict,
             Self::Invalid(_) | Self::TooNew { .. } | Self::NodesTooOld { .. } => Code::BackupInvalid,
-            Self::KeyWrong | Self::KeyNeeded => Code::InvalidField,
+            Self::KeyWrong | Self::KeyNeeded | Self::SecretsLocked { .. } => Code::InvalidField,
             Self::Io(_) => Code::StoreUnavailable,
             Self::Internal | Self::Cancelled => Code::Internal,
             Self::Ask(error) => error.code(),

@@ -178,4 +178,7 @@ pub struct ContentCounts {
     /// Servers whose home folder is missing, or is there only as an earlier copy.
     #[serde(default)]
     pub homes_incomplete: u64,
+    /// Servers that can keep files outside a private home folder.
+    #[serde(default)]
+    pub servers_with_outside_files: u64,
 }

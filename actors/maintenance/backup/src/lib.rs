@@ -7,7 +7,8 @@
 //! # Layout
 //! - here: [`Backups`], with which the rest of the node makes and restores them
 //! - `file`: the format; `contents`: reading all of a backup, and saying what is in it; needs no node
-//! - `encryption`: what surrounds a backup that has a passphrase
+//! - `server_files`: which servers can have files that it lacks
+//! - `encryption`: what surrounds a backup; only those of earlier releases, and of a schedule without a passphrase, are in clear text
 //! - `write`, `restore`: the two directions; `schedule`: regular backups in a folder
 //! - `withdrawals`: what a restore must not undo; `rewriting`: the records that it writes
 //! - `actor`: what outlives a request
@@ -23,6 +24,7 @@ mod file;
 mod restore;
 mod rewriting;
 mod schedule;
+mod server_files;
 mod withdrawals;
 mod write;
 

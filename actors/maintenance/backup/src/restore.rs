@@ -47,8 +47,10 @@ pub struct RestoreRequest {
     pub own_keys: Vec<BackupKey>,
     /// How long it may take.
     pub within: Duration,
-    /// Whether keys that were revoked since, and users that were deactivated since, return as they were.
+    /// Whether keys that were revoked since, and users that were deactivated or demoted since, return as they were.
     pub undoes_withdrawals: bool,
+    /// Leave out the secrets. Otherwise the restore fails unless it can decrypt them.
+    pub without_secrets: bool,
 }
 
 /// What a restore did.
@@ -70,6 +72,8 @@ pub struct RestoreSummary {
     pub homes: Vec<String>,
     /// Servers whose homes are missing from the backup, or older than it.
     pub homes_incomplete: Vec<String>,
+    /// Servers that can keep files outside their homes, which no backup has.
+    pub servers_with_outside_files: Vec<String>,
     /// Keys that were renamed, because another key has their name.
     pub keys_renamed: Vec<RenamedKey>,
     /// Administrator keys that were made for nodes which are no members of this cluster.
@@ -92,20 +96,13 @@ impl Backups {
     /// written before the whole backup was read and found to be right.
     ///
     /// # Errors
-    /// When the backup cannot be used, the given key does not open its secrets, or a write fails.
+    /// When the backup cannot be used, no key opens its secrets, or a write fails.
     pub async fn restore(&self, request: RestoreRequest) -> Result<RestoreSummary, BackupError> {
         let deadline = Deadline::within(request.within);
         let store = self.store.clone();
         let file = request.backup;
         let is_given = request.given_key.is_some();
-        let mut keys = Vec::from_iter(request.given_key);
-        match self.vault.backup_key() {
-            Ok(key) => keys.push(key),
-            // The backup may be what gives this node the current key.
-            Err(VaultError::KeyAbsent) => {}
-            Err(error) => return Err(error.into()),
-        }
-        keys.extend(request.own_keys);
+        let keys = self.keys_to_try(request.given_key, request.own_keys)?;
         let examined = try_blocking(move || {
             let mut backup = open(file, &keys)?;
             let kept = trees_that(&store, Restore::Keep);
@@ -115,7 +112,11 @@ impl Backups {
         let (examined, backup, keys) = examined.await?;
         self.refuse_old_nodes(&examined.header.origin)?;
         let is_own = examined.header.origin.authority == self.authority;
-        let (examined, secrets) = self.open_secrets(examined, is_own, is_given, keys).await?;
+        let (examined, secrets) = if request.without_secrets {
+            (examined, SecretsRestore::LeftOut)
+        } else {
+            self.open_secrets(examined, is_own, is_given, keys).await?
+        };
         let with_secrets = !matches!(secrets, SecretsRestore::LeftOut);
 
         // Until the restored records need them.
@@ -145,9 +146,13 @@ impl Backups {
         // Before the records, so that no restored server starts without its files.
         let homes = self.restore_homes(&examined).await?;
         let homes_incomplete = examined.incomplete_homes();
+        let servers_with_outside_files = examined.servers_with_outside_files();
+        let closed_servers = self.access.closed_servers()?;
         let (mut records, filter) = self
             .write_records(attempt, &request.by, request.undoes_withdrawals, deadline)
             .await?;
+        let closed_servers = Some(closed_servers).filter(|_| !request.undoes_withdrawals);
+        let kept_closed = self.access.keep_closed(closed_servers.unwrap_or_default()).await;
         let joined = examined.counts.audit_head.clone();
         let replaced = audited.replaced_in(&self.audited_records().await?);
         let made_at = examined.header.origin.made_at;
@@ -155,13 +160,7 @@ impl Backups {
             .audit_log
             .record_restore(&request.by, made_at, joined, &replaced, deadline)
             .await;
-        let restored: HashSet<&str> = if with_secrets {
-            examined.counts.secrets.iter().map(SecretName::as_str).collect()
-        } else {
-            HashSet::new()
-        };
-        let gone = removed.iter().filter(|name| !restored.contains(name.as_str()));
-        records.removed += gone.count() as u64;
+        records.removed += secrets_gone(&removed, &examined, with_secrets);
         let keys_renamed = rename_duplicates(&self.store).await?;
         self.access.refresh().await;
         // The leader places the servers, from its own view.
@@ -169,6 +168,7 @@ impl Backups {
         let placed = self.placement.restored(deadline).await;
         let withdrawals = self.erase_again(filter, made_at, &request.by).await?;
         placed?;
+        kept_closed?;
         // Only now, so that a failure leaves the restored records usable.
         recorded.map_err(BackupError::Unaudited)?;
         let membership = self.log.membership().borrow().clone();
@@ -188,6 +188,7 @@ impl Backups {
             documents_without_files,
             homes,
             homes_incomplete,
+            servers_with_outside_files,
             keys_renamed,
             withdrawals,
             returned_rights: self
@@ -198,6 +199,22 @@ impl Backups {
                 .rights_gained_since(&former_policy),
             keys_of_other_nodes: keys_of_other_nodes(&self.store, &members)?,
         })
+    }
+
+    fn keys_to_try(
+        &self,
+        given: Option<BackupKey>,
+        own: Vec<BackupKey>,
+    ) -> Result<Vec<BackupKey>, BackupError> {
+        let mut keys = Vec::from_iter(given);
+        match self.vault.backup_key() {
+            Ok(key) => keys.push(key),
+            // The backup may be what gives this node the current key.
+            Err(VaultError::KeyAbsent) => {}
+            Err(error) => return Err(error.into()),
+        }
+        keys.extend(own);
+        Ok(keys)
     }
 
     async fn prepare_attempt(
@@ -286,7 +303,8 @@ impl Backups {
         {
             return Ok((examined, secrets));
         }
-        if examined.counts.vault.is_none() {
+        let secrets = examined.counts.secrets.len();
+        if examined.counts.vault.is_none() && secrets == 0 {
             return Ok((examined, SecretsRestore::LeftOut));
         }
         let opened = try_blocking(move || {
@@ -300,6 +318,9 @@ impl Backups {
         let (examined, key) = opened.await?;
         if is_given && key.is_none() {
             return Err(BackupError::KeyWrong);
+        }
+        if secrets > 0 && key.is_none() {
+            return Err(BackupError::SecretsLocked { secrets });
         }
         if lacks_key {
             self.vault
@@ -384,6 +405,13 @@ impl Backups {
         }
         available
     }
+}
+
+/// How many of the secrets that were removed first have not come back.
+fn secrets_gone(removed: &[String], examined: &VerifiedBackup, with_secrets: bool) -> u64 {
+    let restored: HashSet<&str> = examined.counts.secrets.iter().map(SecretName::as_str).collect();
+    let is_gone = |name: &&String| !with_secrets || !restored.contains(name.as_str());
+    removed.iter().filter(is_gone).count() as u64
 }
 
 fn trees_that(store: &Store, restore: Restore) -> Vec<&'static str> {

@@ -14,7 +14,6 @@ use crate::Backups;
 use crate::contents::examine;
 use crate::encryption::open;
 use crate::error::BackupError;
-use crate::write::BackupOptions;
 
 const FILE_PREFIX: &str = "troupe-";
 const FILE_SUFFIX: &str = ".backup";
@@ -82,10 +81,8 @@ impl BackupDirectory {
             }
         });
         exists.await?;
-        let prepared = backups.prepare(BackupOptions {
-            without_documents: self.settings.without_documents,
-            passphrase: self.settings.passphrase.clone(),
-        });
+        let prepared =
+            backups.prepare_file(self.settings.without_documents, self.settings.passphrase.clone());
         let prepared = prepared.await?;
         let directory = self.clone();
         try_blocking(move || {

@@ -29,12 +29,12 @@ const LINEARIZE_TIMEOUT: Duration = Duration::from_secs(2);
 const FETCH_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// What a backup is to hold.
-#[derive(Default, Clone)]
+#[derive(Clone)]
 pub struct BackupOptions {
     /// Leave out the files of documents.
     pub without_documents: bool,
     /// Encrypts the backup, and seals the vault's key in it, so that another cluster can open the secrets.
-    pub passphrase: Option<SecretString>,
+    pub passphrase: SecretString,
 }
 
 /// A backup whose records are fixed. Only [`write`](Self::write) remains, which may take as long as it takes.
@@ -52,6 +52,16 @@ impl Backups {
     /// # Errors
     /// When the records cannot be read, the disk is full, or the passphrase is too short.
     pub async fn prepare(&self, options: BackupOptions) -> Result<PreparedBackup, BackupError> {
+        self.prepare_file(options.without_documents, Some(options.passphrase))
+            .await
+    }
+
+    /// Only a schedule can lack the passphrase: it goes on in clear text until its settings have one.
+    pub(crate) async fn prepare_file(
+        &self,
+        without_documents: bool,
+        passphrase: Option<SecretString>,
+    ) -> Result<PreparedBackup, BackupError> {
         if let Err(error) = self.log.linearize(Deadline::within(LINEARIZE_TIMEOUT)).await {
             tracing::warn!(%error, "the majority of the nodes is unreachable, so the backup contains only the data \
                 of this node; other nodes may have newer data");
@@ -63,14 +73,13 @@ impl Backups {
         let origin = self.log.backup(copy, self.authority.clone(), now).await?;
         let (records, mut counts) = try_blocking(move || count(records)).await?;
         let vault = self.vault.clone();
-        let passphrase = options.passphrase;
         let encryption = try_blocking(move || {
             let encryption = passphrase.map(|passphrase| vault.backup_encryption(&passphrase));
             Ok::<_, BackupError>(encryption.transpose()?)
         });
         let encryption = encryption.await?;
         let vault_key = encryption.as_ref().map(|encryption| encryption.wrapped.clone());
-        let mut files = if options.without_documents {
+        let mut files = if without_documents {
             Vec::new()
         } else {
             self.files(&counts).await

@@ -115,7 +115,7 @@ fn describe_rotated(rotation: &SecretsKeyRotation) -> String {
     lines.push(
         "The cluster's certificate authority stays. A person who has a removed node's data folder and reaches the port for nodes \
          can pose as a member and get the new key. Block that access and rotate again, or create a new cluster.\n\
-         Give backups a passphrase: cluster/identity.json and the vault's passphrase do not decrypt later backups or their secrets."
+         cluster/identity.json and the vault's passphrase do not decrypt later backups; keep the passphrases of those."
             .to_owned(),
     );
     lines.join("\n")

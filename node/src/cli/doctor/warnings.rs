@@ -1,4 +1,4 @@
-//! What the running node has measured of its machine and its network.
+//! What the running node has found about its machine, its network and its backups.
 
 use troupe_client::Target;
 use troupe_client::client::Client;
@@ -6,7 +6,7 @@ use troupe_protocol::api::{Warning, WarningCode};
 
 use super::{Check, CheckVerdict};
 
-/// A check for each warning about these measurements; none if the node does not show its status.
+/// A check for each warning about these; none if the node does not show its status.
 pub(super) async fn check(node: Option<&Target>) -> Vec<Check> {
     let Some(client) = node.and_then(|node| Client::find(node).ok()) else {
         return Vec::new();
@@ -16,6 +16,7 @@ pub(super) async fn check(node: Option<&Target>) -> Vec<Check> {
     let check = |warning: Warning| {
         let name = match warning.code {
             WarningCode::AddressUnreachable => "address for nodes",
+            WarningCode::BackupUnencrypted => "scheduled backups",
             WarningCode::DiskAlmostFull => "disk space",
             WarningCode::DistantNode => "distance of nodes",
             WarningCode::TimingsDiffer => "timings of nodes",

@@ -197,18 +197,24 @@ async fn a_backup_during_a_slow_call_has_the_earlier_files_of_that_home_and_says
             add_copied(&ada, &node.api, "before").await;
             // The next regular copy is not due yet, so only this backup sees the note between calls.
             ada.add("backed-up").await;
-            node.cli(&["backup", &during]).await.ok();
+            node.back_up(&during).await;
 
             let slow = ada.add_slowly("slow", None).await;
             add_copied(&ada, &node.api, "during").await;
             ben.add("latest").await;
-            let made = node.cli(&["backup", &during, "--json"]).await.json();
+            let made = node
+                .cli_with_passphrase(&["backup", &during, "--json"])
+                .await
+                .json();
             assert_eq!(made["contents"]["homes_incomplete"], 1, "{made}");
-            let verified = node.cli(&["backup", "verify", &during]).await;
+            let verified = node.cli_with_passphrase(&["backup", "verify", &during]).await;
             assert!(verified.stderr.contains("outdated: notes"), "{verified:?}");
             ada.release().await;
             slow.succeeds().await;
-            let made = node.cli(&["backup", &after, "--json"]).await.json();
+            let made = node
+                .cli_with_passphrase(&["backup", &after, "--json"])
+                .await
+                .json();
             assert_eq!(made["contents"]["homes_incomplete"], 0, "{made}");
 
             for (backup, notes) in [
@@ -239,7 +245,7 @@ async fn a_restore_right_after_a_move_sets_the_newer_files_aside() {
     let backup = node.scratch().join("before.backup").display().to_string();
     let ada = person(node, "ada").await;
     ada.add("older").await;
-    node.cli(&["backup", &backup]).await.ok();
+    node.back_up(&backup).await;
     ada.add("newer").await;
     node.cli(&["server", "move", SERVER, &format!("node-{target}")])
         .await

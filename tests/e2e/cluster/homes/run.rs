@@ -510,7 +510,7 @@ impl Run {
         let file = self.backup_file();
         self.wait_saved().await;
         self.record(format!("back up at node-{node}"));
-        self.cluster.nodes[node].cli(&["backup", &file]).await.ok();
+        self.cluster.nodes[node].back_up(&file).await;
         self.backed_up = self.model.clone();
     }
 
@@ -542,7 +542,9 @@ impl Run {
         }
         let new = Node::start().await;
         let file = self.backup_file();
-        new.cli(&["restore", &file, "--replace-everything"]).await.ok();
+        new.cli_with_passphrase(&["restore", &file, "--replace-everything"])
+            .await
+            .ok();
         self.check_at(&new.api, &Keeper::MOVABLE).await;
     }
 }

@@ -30,7 +30,7 @@ async fn a_restore_sends_no_call_again() {
     }
     let folder = tempfile::tempdir().unwrap();
     let backup = folder.path().join("backup").display().to_string();
-    node.cli(&["backup", &backup]).await.ok();
+    node.back_up(&backup).await;
 
     let entries = ["running", "approved", "waiting"];
     let approve = json!({ "approved": true });
@@ -66,7 +66,7 @@ async fn a_write_that_a_restore_has_undone_is_no_plain_success() {
     let flags = ["--sandbox", "--answer-within=add_slowly=500ms"];
     node.add_server_with("notes", &flags, &command).await;
     let backup = node.scratch().join("backup").display().to_string();
-    node.cli(&["backup", &backup]).await.ok();
+    node.back_up(&backup).await;
 
     let caller = Caller::new(std::slice::from_ref(&node.api), &node.key);
     let arguments = json!({ "note": "undone", "seconds": 3 });

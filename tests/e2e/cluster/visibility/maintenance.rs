@@ -31,8 +31,7 @@ async fn apply_setups(client: &mut Client) {
 }
 
 async fn restore_backup(client: &mut Client) {
-    let download = client.api().request(Method::GET, "/api/v1/cluster/backup");
-    let backup = download.send().await.unwrap().bytes().await.unwrap();
+    let backup = client.api().download_backup().await;
     client
         .post("/api/v1/groups", json!({ "name": "latecomers" }))
         .await;

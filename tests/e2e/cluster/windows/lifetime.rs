@@ -36,11 +36,9 @@ async fn wait_connections(node: &Node, expected: usize) {
     .await;
 }
 
-/// Whether a record of a window or its MCP session is stored. A backup has all keys as plain text.
+/// Whether a record of a window or its MCP session is stored. A backup has the keys of all records.
 async fn has_window_records(node: &Node) -> bool {
-    let file = node.scratch().join("backup");
-    node.cli(&["backup", file.to_str().unwrap()]).await.ok();
-    let bytes = std::fs::read(file).unwrap();
+    let bytes = crate::erasure::decrypted_backup(&node.api).await;
     let text = String::from_utf8_lossy(&bytes);
     text.contains("@window/") || text.contains("@session/")
 }

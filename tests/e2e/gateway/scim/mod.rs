@@ -242,7 +242,7 @@ async fn a_deletion_outlasts_a_restore_and_the_person_can_be_hired_again() {
     let group = json!({ "displayName": "sales", "members": [{ "value": id }] });
     let (_, sales) = provider.create("/Groups", group).await;
     let file = node.scratch().join("backup").display().to_string();
-    node.cli(&["backup", &file]).await.ok();
+    node.back_up(&file).await;
     assert_eq!(provider.send(Method::DELETE, &ada, "").await.status, 204);
     node.cli(&["restore", &file, "--replace-everything"]).await.ok();
     assert_eq!(provider.get(&ada).await.status, 404);

@@ -20,7 +20,7 @@ async fn an_end_date_acts_as_a_deactivation_and_only_its_command_lifts_it() {
     let node = &office.company.node;
     let kim = office.hire("kim", "Staff", "legal").await;
     let backup = node.scratch().join("cluster.backup").display().to_string();
-    run(node, &format!("backup {backup}")).await;
+    node.back_up(&backup).await;
     let printed = run(node, "group leave sales kim").await;
     assert!(
         printed.contains("kim stays in sales") && !printed.contains("left"),
@@ -76,15 +76,24 @@ async fn an_end_date_acts_as_a_deactivation_and_only_its_command_lifts_it() {
 
     // The provider does not repeat what a restore has undone.
     run(node, "user role kim operator").await;
-    run(node, &format!("backup {backup}")).await;
+    node.back_up(&backup).await;
     run(node, "user role kim user").await;
     run(node, "access only kim shop").await;
     office.change_membership(&kim, "add").await;
     office.change_membership(&kim, "remove").await;
     assert!(!run(node, "user list").await.contains("sales"));
     let restored = run(node, &format!("restore {backup} --replace-everything")).await;
+    for line in ["these users stay demoted: kim", "kim gets back the servers"] {
+        assert!(restored.contains(line), "{restored}");
+    }
+    assert!(!run(node, "user list").await.contains("sales"));
+    let restored = run(
+        node,
+        &format!("restore {backup} --replace-everything --undo-withdrawals"),
+    )
+    .await;
     assert!(
-        restored.contains("kim gets back the role operator, the group sales, the servers"),
+        restored.contains("kim gets back the role operator, the group sales"),
         "{restored}"
     );
 

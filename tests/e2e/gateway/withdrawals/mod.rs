@@ -1,7 +1,9 @@
 //! A withdrawal reaches all credentials of a person, opens nothing, and outlasts a restore.
 
+mod demotions;
 mod end_dates;
 mod key_descendants;
+mod new_servers;
 mod office;
 mod only_servers;
 mod random_changes;
@@ -83,7 +85,7 @@ async fn a_restore_undoes_a_removal_and_keeps_withdrawals_unless_it_is_told_othe
     }
     let calls = async || futures::future::join_all(keys.iter().map(may_call)).await;
     let file = node.scratch().join("cluster.backup").display().to_string();
-    run(&node, &format!("backup {file}")).await;
+    node.back_up(&file).await;
     for command in [
         "user remove removed",
         "key revoke revoked-key",
@@ -116,6 +118,7 @@ async fn a_restore_undoes_a_removal_and_keeps_withdrawals_unless_it_is_told_othe
         assert!(!printed.contains("leaver"), "{printed}");
     }
 
+    let restore = format!("{restore} --passphrase-file {}", node.passphrase_file());
     let printed = run(&Node::start().await, &restore).await;
     assert!(printed.contains("does not know"), "{printed}");
 }
@@ -127,7 +130,7 @@ async fn a_rotation_just_before_the_backup_is_no_later_withdrawal() {
     add_key(&node, "laptop", "ada").await;
     let rotated = node.cli(&["key", "rotate", "laptop"]).await.ok();
     let file = node.scratch().join("cluster.backup").display().to_string();
-    run(&node, &format!("backup {file}")).await;
+    node.back_up(&file).await;
     run(&node, "user remove ada").await;
     let printed = run(&node, &format!("restore {file} --replace-everything")).await;
     assert!(
@@ -147,7 +150,7 @@ async fn a_running_restore_undoes_no_withdrawal() {
         withdrawals.push((format!("{command} {name}"), add_key(&node, &name, &name).await));
     }
     let file = node.scratch().join("cluster.backup").display().to_string();
-    run(&node, &format!("backup {file}")).await;
+    node.back_up(&file).await;
 
     // Each withdrawal arrives in a later step of its restore.
     let restore = format!("restore {file} --replace-everything");
@@ -173,9 +176,9 @@ async fn scim_lifts_its_own_deactivation_after_two_restores_but_not_an_administr
     let node = &office.company.node;
     let older = node.scratch().join("older.backup").display().to_string();
     let newer = node.scratch().join("newer.backup").display().to_string();
-    run(node, &format!("backup {older}")).await;
+    node.back_up(&older).await;
     let ada = office.hire("ada", "Operators", "legal").await;
-    run(node, &format!("backup {newer}")).await;
+    node.back_up(&newer).await;
     let path = format!("/Users/{}", ada.scim_id);
     office.scim.set_active(&path, false).await;
     for file in [older, newer] {
@@ -214,7 +217,7 @@ async fn an_erasure_opens_no_server_that_was_reserved_for_the_person() {
 }
 
 #[tokio::test]
-async fn a_revocation_names_the_clients_that_were_connected_with_the_key() {
+async fn a_revocation_ends_and_names_the_clients_that_were_connected_with_the_key() {
     let (node, _upstream) = shop(NodeOptions::default()).await;
     run(&node, "user add ada").await;
     let key = node.cli(&["key", "add", "laptop", "--user", "ada"]).await.ok();
@@ -226,9 +229,10 @@ async fn a_revocation_names_the_clients_that_were_connected_with_the_key() {
     let grant = grants(&node).await.remove(0);
     let printed = run(&node, "key revoke laptop").await;
     assert!(
-        printed.contains(&format!("troupe key revoke {}", grant["id"].as_str().unwrap())),
+        printed.contains(&format!("revoked too: {}", grant["name"].as_str().unwrap())),
         "{printed}"
     );
+    assert!(grants(&node).await.is_empty());
 }
 
 #[tokio::test]

@@ -115,7 +115,9 @@ impl World {
             std::iter::successors(Some(&credential.name), |name| parents.get(*name)).any(|name| *name == root)
         };
         self.withdrawn.extend(credentials.extract_if(1.., descends));
-        self.run(&format!("key revoke {root} --descendants --yes")).await;
+        // All descendants are of the same user, so both forms must end them.
+        let options = ["", " --descendants --yes"][self.withdrawn.len() % 2];
+        self.run(&format!("key revoke {root}{options}")).await;
         let keys = self.names("/api/v1/keys", |_| true).await;
         let mut staying = self.people[index].credentials.iter().skip(1);
         assert!(
@@ -195,7 +197,8 @@ impl World {
             7 if self.people[index].credentials.len() > 1 => {
                 let credentials = &mut self.people[index].credentials;
                 let revoked = credentials.remove(self.random.usize(1..credentials.len()));
-                self.run(&format!("key revoke {}", revoked.name)).await;
+                self.run(&format!("key revoke {} --keep-descendants", revoked.name))
+                    .await;
                 self.withdrawn.push(revoked);
             }
             8 if self.people.len() > 3 => {
@@ -204,7 +207,7 @@ impl World {
                 self.run(&format!("user erase {name} --yes")).await;
                 self.withdrawn.extend(self.people.remove(index).credentials);
             }
-            9 => self.run(&format!("backup {}", self.backup)).await,
+            9 => self.node().back_up(&self.backup).await,
             10 | 11 => self.restore().await,
             12 | 13 => self.change_server_list(&name).await,
             14 | 15 => return self.change_end_date(&name).await,
@@ -265,7 +268,28 @@ impl World {
             .ok()
     }
 
-    /// Only the members of `sales` may use the server `club`.
+    /// Whether the person is an administrator, or has got the server `club` with a list.
+    async fn has_other_right(&self, person: &str) -> bool {
+        let rules = self.node().api.get("/api/v1/access/rules").await.ok();
+        let is_grant = |rule: &Value| {
+            rule["effect"] == "allow"
+                && rule["callers"] == json!([format!("user:{person}")])
+                && rule["servers"].as_array().unwrap().contains(&json!("club"))
+        };
+        let admins = self.names("/api/v1/users", |user| user["role"] == "admin").await;
+        admins.contains(person) || rules["items"].as_array().unwrap().iter().any(is_grant)
+    }
+
+    /// Whoever calls the shop is an administrator, or has an allow rule: no change and no restore opens it.
+    async fn check_shop_is_closed(&self) {
+        let shop = self.node().api.get("/api/v1/servers/shop").await.ok();
+        assert_eq!(shop["access"], "admins");
+        let who = self.node().api.get("/api/v1/access/callers?server=shop").await;
+        let who = who.ok().to_string();
+        assert!(!who.contains("open without an allow rule"), "{who}");
+    }
+
+    /// Only the members of `sales` have the server `club` by its own rule.
     async fn check_members(&self) {
         let is_member = |user: &Value| user["member_of"] == json!(["sales"]);
         let members = self.names("/api/v1/users", is_member).await;
@@ -282,7 +306,7 @@ impl World {
             let answer = echo(&key.api, "/mcp/servers/club").await;
             if answer.status == 200 && answer.json()["result"]["content"][0]["text"] == "hello" {
                 assert!(
-                    members.contains(&person.name),
+                    members.contains(&person.name) || self.has_other_right(&person.name).await,
                     "{} calls as a member",
                     person.name
                 );
@@ -318,6 +342,7 @@ impl World {
             listed.extend(caller["credentials"].as_array().into_iter().flatten());
         }
         self.check_members().await;
+        self.check_shop_is_closed().await;
         for person in &self.people {
             let usual = self.explain(&format!("user:{}", person.name)).await;
             for (index, Credential { name, api }) in person.credentials.iter().enumerate() {
@@ -338,7 +363,7 @@ impl World {
 }
 
 async fn change_at_random(seed: u64, steps: u32) {
-    let Some(office) = Office::start().await else {
+    let Some(office) = Office::start_with(troupe_tests::NodeOptions::default().real_access_default()).await else {
         return;
     };
     let node = &office.company.node;
@@ -375,7 +400,11 @@ async fn change_at_random(seed: u64, steps: u32) {
     };
     // Before any rule, because a condition can keep users from creating keys for a whole run.
     world.create_chain(0, 0).await;
-    world.run(&format!("backup {}", world.backup)).await;
+    world.node().back_up(&world.backup).await;
+    for person in &world.people {
+        let calls = person.calls().await;
+        assert!(calls.iter().all(|may| *may == (person.name == "eve")), "{calls:?}");
+    }
     for number in 1..=steps {
         world.step(number).await;
         world.check().await;

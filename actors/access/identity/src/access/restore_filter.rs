@@ -1,6 +1,8 @@
 //! The keys and users of a backup, without what was withdrawn since. They are changed before they are written, so that no withdrawn
 //! credential works during a restore.
 
+mod demotions;
+
 use std::collections::{BTreeSet, HashSet};
 
 use troupe_policy::audit::Withdrawals;
@@ -12,7 +14,7 @@ use troupe_store::replicated::RecordGuard;
 use troupe_store::{RecordBatch, RecordChange};
 
 use super::AccessError;
-use super::directory::USERS_TREE;
+use super::directory::{GROUPS_TREE, PROOFS_TREE, USERS_TREE};
 use super::state::{AccessState, KeyRecord};
 use super::storage::{AccessTrees, KEYS_TREE};
 use crate::access::revoked::AccessWithdrawals;
@@ -27,6 +29,8 @@ pub struct RestoreFilter {
     staying: HashSet<UserId>,
     /// The records of deletions by SCIM, by tree and key.
     deletions: Vec<(String, String)>,
+    /// The groups of the backup that still exist. They precede the users.
+    lasting_groups: HashSet<String>,
     report: KeptWithdrawals,
 }
 
@@ -57,6 +61,7 @@ impl AccessWithdrawals<'_> {
             undoes_withdrawals,
             staying: by.user.into_iter().collect(),
             deletions: Vec::new(),
+            lasting_groups: HashSet::new(),
             report: KeptWithdrawals {
                 are_complete: withdrawals.are_complete,
                 ..KeptWithdrawals::default()
@@ -76,6 +81,8 @@ impl RestoreFilter {
             USERS_TREE => self.user(change).map(Some),
             _ if self.undoes_withdrawals => Ok(Some(change)),
             KEYS_TREE => self.key(change),
+            GROUPS_TREE => self.group(change).map(Some),
+            PROOFS_TREE => self.proof(change).map(Some),
             _ => self.trees.directory.provisioned.restored(change),
         }
     }
@@ -113,6 +120,7 @@ impl RestoreFilter {
             let deletion = self.trees.directory.provisioned.repeat_deletion(&mut user);
             self.deletions
                 .extend(deletion.map_err(|error| error.to_string())?);
+            self.keep_demotion(&mut user);
             if !user.is_deactivated && self.is_deactivated(user.id) {
                 user.is_deactivated = true;
                 self.report.deactivated_users.push(user.name.clone());

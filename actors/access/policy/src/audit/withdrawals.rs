@@ -1,5 +1,7 @@
 //! What was withdrawn since a backup was made, as the chain knows it.
 
+mod demotions;
+
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::time::Duration;
 
@@ -9,6 +11,7 @@ use troupe_runtime::Deadline;
 use troupe_runtime::try_blocking;
 use troupe_store::replicated::WRITE_TIMEOUT;
 
+use self::demotions::RightChanges;
 use super::record::ChainHead;
 use super::restore::BY_RESTORE;
 use super::{AuditError, AuditHandle};
@@ -27,6 +30,7 @@ pub struct Withdrawals {
     pub removed_end_dates: HashMap<UserId, Timestamp>,
     /// Whether the chain reaches back to the backup.
     pub are_complete: bool,
+    right_changes: RightChanges,
     key_ids: HashSet<KeyId>,
     /// The time of the last entry that has only the key's name: a rotation, or a revocation by release 0.4.
     key_names: HashMap<String, Timestamp>,
@@ -40,7 +44,11 @@ impl Withdrawals {
 
     fn of(mut events: Vec<AuditEvent>, since: Timestamp) -> Self {
         events.sort_by_key(|event| (event.at, event.id));
-        let mut found = Self::default();
+        let mut found = Self {
+            right_changes: RightChanges::of(&events),
+            ..Self::default()
+        };
+        events.retain(|event| ACTIONS.contains(&event.action.as_str()));
         let mut removals = HashSet::new();
         for event in events.iter().filter(|event| event.action == "user.remove") {
             let Some(person) = &event.person else { continue };
@@ -56,11 +64,7 @@ impl Withdrawals {
             }
         }
         for event in &events {
-            if event
-                .detail
-                .as_ref()
-                .is_some_and(|detail| detail.starts_with(BY_RESTORE))
-            {
+            if is_by_restore(event) {
                 continue;
             }
             let person = event.person.as_ref().map(|person| person.id);
@@ -85,6 +89,11 @@ impl Withdrawals {
             self.key_names.insert(event.subject.clone(), event.at);
         }
     }
+}
+
+fn is_by_restore(event: &AuditEvent) -> bool {
+    let detail = event.detail.as_ref();
+    detail.is_some_and(|detail| detail.starts_with(BY_RESTORE))
 }
 
 /// The value of a field before the change, as JSON.
@@ -114,9 +123,9 @@ impl AuditHandle {
                 if since <= record.common.at.plus(TIME_TOLERANCE) {
                     let id = record.common.id;
                     let previous = record.previous.clone();
-                    let events = record
-                        .into_events()
-                        .filter(|event| ACTIONS.contains(&event.action.as_str()));
+                    let events = record.into_events().filter(|event| {
+                        ACTIONS.contains(&event.action.as_str()) || RightChanges::reads(event)
+                    });
                     recent.insert(id, (previous, Vec::from_iter(events)));
                 }
             }

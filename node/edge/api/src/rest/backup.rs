@@ -62,8 +62,8 @@ struct BackupQuery {
 }
 
 /// Downloads a consistent backup: servers, users, keys, access rules, limits, secrets, conversations and documents.
-/// It includes the files of documents. The cluster keeps running. Secrets are encrypted. A passphrase in the header
-/// `troupe-backup-key` encrypts the whole backup, and lets another cluster restore the secrets.
+/// It includes the files of documents. The cluster keeps running. The required header `troupe-backup-key` has the passphrase
+/// that encrypts the whole backup: `passphrase:`, and at least 12 characters in base64url without padding.
 #[utoipa::path(
     get, path = "/api/v1/cluster/backup", tag = "cluster", params(BackupQuery),
     responses((status = 200, content_type = "application/octet-stream", body = Vec<u8>))
@@ -75,9 +75,9 @@ async fn back_up(
     headers: HeaderMap,
 ) -> ApiResult<Response> {
     let passphrase = match key_in(&headers)? {
-        None => None,
-        Some(BackupKey::Passphrase(passphrase)) => Some(passphrase),
+        Some(BackupKey::Passphrase(passphrase)) => passphrase,
         Some(_) => return Err(wrong_key()),
+        None => return Err(missing_passphrase()),
     };
     let options = BackupOptions {
         without_documents: query.documents == Some(false),
@@ -126,9 +126,12 @@ impl Write for BodyWriter<'_> {
 struct RestoreQuery {
     /// Required value: `replace-everything`. It confirms that the backup replaces the data of the cluster.
     confirm: Option<String>,
-    /// `true` brings back the keys that were revoked or rotated after the backup, and the users who were deactivated.
-    /// Erased users never return.
+    /// `true` brings back the keys that were revoked or rotated after the backup, and the users who were deactivated or
+    /// demoted. Erased users never return.
     undo_withdrawals: Option<bool>,
+    /// `true` leaves out the secrets, so that the cluster has none afterwards. Otherwise a restore that cannot decrypt them fails,
+    /// and changes nothing.
+    without_secrets: Option<bool>,
 }
 
 /// Replaces all servers, users, keys, access rules, limits, secrets, conversations and documents with those of a
@@ -176,6 +179,7 @@ async fn replace(
         own_keys: own_passphrases(state),
         within: RESTORE_TIMEOUT,
         undoes_withdrawals: query.undo_withdrawals == Some(true),
+        without_secrets: query.without_secrets == Some(true),
     };
     Ok(restored(state.backups.restore_to_the_end(request).await?))
 }
@@ -193,6 +197,7 @@ fn restored(summary: RestoreSummary) -> Restored {
         documents_without_files: summary.documents_without_files,
         homes: summary.homes,
         homes_incomplete: summary.homes_incomplete,
+        servers_with_outside_files: summary.servers_with_outside_files,
         keys_renamed: summary.keys_renamed.into_iter().map(renamed).collect(),
         keys_of_other_nodes: summary.keys_of_other_nodes,
         withdrawals: summary.withdrawals,
@@ -224,6 +229,14 @@ fn key_in(headers: &HeaderMap) -> ApiResult<Option<BackupKey>> {
     };
     let key = value.to_str().ok().and_then(BackupKey::from_text);
     key.map(Some).ok_or_else(wrong_key)
+}
+
+fn missing_passphrase() -> ApiError {
+    let detail = format!(
+        "a backup needs a passphrase. Run `troupe backup FILE --passphrase-file FILE`, or send the header {BACKUP_KEY_HEADER} \
+         with `passphrase:` followed by the passphrase in base64url without padding"
+    );
+    ApiError::new(Code::InvalidField, detail)
 }
 
 fn wrong_key() -> ApiError {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use troupe_backup::LastBackup;
+use troupe_config::BackupConfig;
 use troupe_monitoring::history::review_tool_changes;
 use troupe_protocol::cluster::MemberState;
 use troupe_protocol::{
@@ -55,6 +56,7 @@ pub fn own_warnings(state: &ApiState, reports: &[ActorReport]) -> Vec<Warning> {
     warnings.extend(address_warning(&state.cluster));
     warnings.extend(state.placement.set_aside_warning());
     warnings.extend(backup_warning(&state.backups.last()));
+    warnings.extend(unencrypted_backups_warning(&state.config.backup));
     warnings.extend(state.compaction.warning());
     warnings.extend(DiskSpace::of(state.store.folder()).and_then(DiskSpace::warning));
     warnings.extend(
@@ -225,6 +227,26 @@ fn backup_warning(last: &LastBackup) -> Option<Warning> {
         )
         .with_remedy(remedy),
     )
+}
+
+/// Such a schedule goes on, because no backup would be worse.
+fn unencrypted_backups_warning(schedule: &BackupConfig) -> Option<Warning> {
+    (!schedule.folder.is_empty() && schedule.passphrase_file.is_empty()).then(|| {
+        let reason = format!(
+            "the scheduled backups in {} have no passphrase: anyone who gets one can read it, and a new cluster cannot \
+             restore its secrets",
+            schedule.folder
+        );
+        let advice = "set backup.passphrase_file, restart the node, and keep the passphrase on another machine too";
+        Warning::new(
+            WarningCode::BackupUnencrypted,
+            WarningScope::Node,
+            "Backups have no passphrase",
+            reason,
+        )
+        .with_severity(Severity::Error)
+        .with_remedy(Remedy::manual("Set a passphrase", advice))
+    })
 }
 
 fn absent_key_warning() -> Warning {

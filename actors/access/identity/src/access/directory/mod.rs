@@ -3,6 +3,7 @@
 //! # Layout
 //! - [`state`]: users, groups and rules, and which changes are possible; pure
 //! - [`owner_rules`]: the rules of owners, when a name in them is removed; pure
+//! - [`server_access`]: whom servers serve without an allow rule
 //! - [`server_lists`]: rules that leave their callers only some servers; pure
 //! - [`proofs`]: what authorization servers last stated about accounts; pure
 //! - [`accounts`]: how statements reach the actor, and the check of a key's owner
@@ -17,6 +18,7 @@ mod messages;
 mod owner_rules;
 mod proofs;
 pub(crate) mod provisioning;
+mod server_access;
 mod server_lists;
 mod setup;
 mod state;
@@ -29,7 +31,7 @@ use std::collections::HashSet;
 use secrecy::SecretString;
 use troupe_policy::{has_expired, is_active};
 use troupe_protocol::access::{
-    AccessDefault, AccessRule, Group, NewAccessRule, NewGroup, NewUser, Principal, Role, RuleCaller, RuleId,
+    AccessRule, Group, NewAccessRule, NewGroup, NewUser, Principal, Role, RuleCaller, RuleId,
     User, UserId, UserPatch,
 };
 use troupe_runtime::clock;
@@ -42,7 +44,7 @@ pub use provisioning::{ProvisionRequest, ProvisionedKind, ProvisionedResource};
 pub use setup::DirectoryDraft;
 pub use state::INVITATION_TTL;
 pub(super) use state::{InvitationRecord, UserDirectory};
-pub(super) use storage::{DIRECTORY_TREES, DirectoryTrees, PROOFS_TREE, USERS_TREE};
+pub(super) use storage::{DIRECTORY_TREES, DirectoryTrees, GROUPS_TREE, PROOFS_TREE, USERS_TREE};
 
 use troupe_store::RecordBatch;
 
@@ -84,7 +86,16 @@ impl AccessActor {
                 reply,
             } => reply.send(self.add_rule(new, &opens, is_dry_run, &by).await),
             DirectoryMessage::SetDefault { new, reply } => reply.send(self.set_default(new).await),
-            DirectoryMessage::ForgetServer { name, reply } => reply.send(self.forget_server(&name).await),
+            DirectoryMessage::ForgetServer {
+                name,
+                is_removed,
+                reply,
+            } => reply.send(self.forget_server(&name, is_removed).await),
+            DirectoryMessage::KeepClosed { servers, reply } => reply.send(self.keep_closed(&servers).await),
+            DirectoryMessage::FollowUpgrade {
+                has_older_nodes,
+                reply,
+            } => reply.send(self.follow_upgrade(has_older_nodes).await),
             DirectoryMessage::RemoveRule { id, reply } => reply.send(self.remove_rule(id).await),
             DirectoryMessage::Meet { report, reply } => reply.send(self.meet(&report).await),
             DirectoryMessage::Provision { change, by, reply } => {
@@ -287,7 +298,9 @@ impl AccessActor {
             let is_repeated = known.is_some_and(|known| known.definition.is_same_as(&rule.definition));
             rule.is_of_owner = !by.may(Role::Admin) && (rule.is_of_owner || !is_repeated);
             if !is_dry_run {
-                access.trees.directory.put_rule(batch, &rule)?;
+                let trees = &access.trees.directory;
+                trees.follow_rule(batch, access.state.directory(), rule.id, Some(&rule))?;
+                trees.put_rule(batch, &rule)?;
             }
             Ok(rule)
         })
@@ -297,38 +310,10 @@ impl AccessActor {
     async fn remove_rule(&mut self, id: RuleId) -> Result<AccessRule, AccessError> {
         self.change(|access, batch| {
             let rule = access.state.directory().rule(id)?.clone();
-            access.trees.directory.remove_rule(batch, id);
+            let trees = &access.trees.directory;
+            trees.follow_rule(batch, access.state.directory(), id, None)?;
+            trees.remove_rule(batch, id);
             Ok(rule)
-        })
-        .await
-    }
-
-    async fn set_default(&mut self, new: AccessDefault) -> Result<AccessDefault, AccessError> {
-        self.change(|access, batch| {
-            let current = &access.state.directory().default;
-            if current.closed == new.closed {
-                return Ok(current.clone());
-            }
-            access.trees.directory.put_default(batch, &new)?;
-            Ok(new.clone())
-        })
-        .await
-    }
-
-    async fn forget_server(&mut self, name: &str) -> Result<(), AccessError> {
-        self.change(|access, batch| {
-            let mut default = access.state.directory().default.clone();
-            if let Some(at) = default.open_servers.iter().position(|open| open == name) {
-                default.open_servers.remove(at);
-                access.trees.directory.put_default(batch, &default)?;
-            }
-            for group in access.state.directory().without_server(name) {
-                access.trees.directory.put_group(batch, &group)?;
-            }
-            for rule in access.state.directory().server_lists_without(name) {
-                access.trees.directory.put_rule(batch, &rule)?;
-            }
-            Ok(())
         })
         .await
     }

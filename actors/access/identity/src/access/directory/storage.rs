@@ -1,5 +1,8 @@
 //! The replicated records of users, groups, rules and invitations, and the batches that change them.
 
+use std::collections::BTreeSet;
+
+use troupe_policy::ServerDefaults;
 use troupe_protocol::access::{
     AccessDefault, AccessRule, Group, RuleApprover, RuleCaller, RuleId, User, UserId,
 };
@@ -26,11 +29,13 @@ const RULES_TREE: &str = "access_rules";
 pub(in crate::access) const USERS_TREE: &str = "users";
 /// The user that has a name, so that two nodes cannot create users of the same name.
 const USER_NAMES_TREE: &str = "user_names";
-const GROUPS_TREE: &str = "groups";
+pub(in crate::access) const GROUPS_TREE: &str = "groups";
 const INVITATIONS_TREE: &str = "user_invitations";
 const DEFAULT_TREE: &str = "access_default";
-/// The key of the only record in that tree.
+/// The record that every release reads. Release 0.6 writes it without the fields that it does not know.
 const DEFAULT_KEY: &str = "servers";
+/// A copy that keeps these fields. Without it, the cluster has not been migrated.
+const COPY_KEY: &str = "whole";
 pub(in crate::access) const PROOFS_TREE: &str = "account_proofs";
 /// The accounts of users who were deactivated and then removed. Read from the store, and only for accounts without a user.
 const BARRED_TREE: &str = "barred_accounts";
@@ -73,7 +78,7 @@ const DEFAULT_LIFE_CYCLE: LifeCycle = LifeCycle::new(
     Restore::Replace,
     PersonalData::None,
     Audit::Changes(&[AuditedKind {
-        prefix: "",
+        prefix: DEFAULT_KEY,
         fields: Some(""),
         actions: ["access.default", "access.default", "access.default"],
     }]),
@@ -97,7 +102,8 @@ pub(in crate::access) struct DirectoryTrees {
     names: ReplicatedTree<UserId>,
     groups: ReplicatedTree<Group>,
     invitations: ReplicatedTree<InvitationRecord>,
-    default: ReplicatedTree<AccessDefault>,
+    default: ReplicatedTree<ServerDefaults>,
+    store: Store,
     proofs: ReplicatedTree<ProofRecord>,
     barred: ReplicatedTree<UserId>,
     pub provisioned: ProvisionedTrees,
@@ -112,6 +118,7 @@ impl DirectoryTrees {
             groups: store.replicated(GROUPS_TREE, SCHEMA, GROUPS_LIFE_CYCLE),
             invitations: store.replicated(INVITATIONS_TREE, SCHEMA, INVITATIONS_LIFE_CYCLE),
             default: store.replicated(DEFAULT_TREE, SCHEMA, DEFAULT_LIFE_CYCLE),
+            store: store.clone(),
             proofs: store.replicated(PROOFS_TREE, SCHEMA, PROOFS_LIFE_CYCLE),
             barred: store.replicated(BARRED_TREE, SCHEMA, BARRED_LIFE_CYCLE),
             provisioned: ProvisionedTrees::open(store),
@@ -171,7 +178,17 @@ impl DirectoryTrees {
                 (None, Some(hash)) => drop(directory.invitations.remove(&hash)),
                 (None, None) => {}
             },
-            DEFAULT_TREE => directory.default = self.default.get(DEFAULT_KEY)?.unwrap_or_default(),
+            DEFAULT_TREE => {
+                let copy = self.default.get(COPY_KEY)?;
+                directory.is_default_migrated = copy.is_some();
+                let copy = copy.unwrap_or_default();
+                let shared = self.default.get(DEFAULT_KEY)?;
+                let default = AccessDefault {
+                    admins: copy.default.admins,
+                    ..shared.map_or_else(|| copy.default.clone(), |shared| shared.default)
+                };
+                directory.default = copy.with_default(default);
+            }
             PROOFS_TREE => match (self.proofs.get(key)?, key.parse()) {
                 (Some(proof), _) => drop(directory.proofs.insert(proof.account, proof)),
                 (None, Ok(id)) => drop(directory.proofs.remove(&id)),
@@ -342,11 +359,24 @@ impl DirectoryTrees {
     }
 
     /// Replaces the default, unless another node does so at the same time.
-    pub fn put_default(&self, batch: &mut RecordBatch, default: &AccessDefault) -> Result<(), StoreError> {
-        let known = self.default.get_versioned(DEFAULT_KEY)?;
+    pub fn put_default(&self, batch: &mut RecordBatch, default: &ServerDefaults) -> Result<(), StoreError> {
+        for key in [DEFAULT_KEY, COPY_KEY] {
+            let known = self.default.get_versioned(key)?;
+            self.default
+                .guard_into(batch, key, known.map(|known| known.version));
+            self.default.put_into(batch, key, default)?;
+        }
+        Ok(())
+    }
+
+    /// The default of a new cluster. It is no change, so the audit log has no entry.
+    pub fn put_first_default(&self, batch: &mut RecordBatch) -> Result<(), StoreError> {
         self.default
-            .guard_into(batch, DEFAULT_KEY, known.map(|known| known.version));
-        self.default.put_into(batch, DEFAULT_KEY, default)
+            .put_into(batch, COPY_KEY, &AccessDefault::for_admins().into())
+    }
+
+    pub fn stored_servers(&self) -> Result<BTreeSet<String>, StoreError> {
+        troupe_registry::stored_servers(&self.store)
     }
 
     /// Lets the rules for one caller apply to another instead: a batch for each rule.
