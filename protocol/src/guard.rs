@@ -29,8 +29,8 @@ pub struct GuardDefinition {
     /// Kinds of sensitive data that the guard finds.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub find: Vec<SensitiveData>,
-    /// Action for data that `find` finds. Default: mask.
-    #[serde(default, skip_serializing_if = "GuardAction::is_mask")]
+    /// Action for data that `find` finds. Default: `mask_results`.
+    #[serde(default, skip_serializing_if = "GuardAction::is_default")]
     pub action: GuardAction,
     /// Webhook that receives calls, and can change or refuse them.
     pub webhook: Option<GuardWebhook>,
@@ -117,8 +117,10 @@ pub enum SensitiveData {
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum GuardAction {
-    /// The data is replaced by `[masked KIND]`.
+    /// Results are masked. A call is refused if its arguments contain the data, or a mask of it.
     #[default]
+    MaskResults,
+    /// The data is replaced by `[masked KIND]`, also in arguments, so tools store and send the masks.
     Mask,
     /// The call is refused, or the result is withheld.
     Refuse,
@@ -127,8 +129,18 @@ pub enum GuardAction {
 }
 
 impl GuardAction {
-    fn is_mask(&self) -> bool {
-        *self == Self::Mask
+    /// The default is never written, because nodes of format 6 do not know its name.
+    fn is_default(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// What the action does at this place: mask, refuse or note.
+    pub fn at(self, place: GuardPlace) -> Self {
+        match self {
+            Self::MaskResults if place == GuardPlace::Results => Self::Mask,
+            Self::MaskResults => Self::Refuse,
+            action => action,
+        }
     }
 }
 
@@ -198,5 +210,22 @@ mod tests {
         let definition: GuardDefinition = serde_json::from_str(text).unwrap();
         assert_eq!(definition.find, [SensitiveData::Secret, SensitiveData::Iban]);
         assert_eq!(serde_json::to_string(&definition).unwrap(), text);
+    }
+
+    #[test]
+    fn only_a_named_action_masks_arguments() {
+        for (text, in_arguments) in [
+            (r#"{"find":["email"]}"#, GuardAction::Refuse),
+            (
+                r#"{"places":["arguments"],"find":["email"]}"#,
+                GuardAction::Refuse,
+            ),
+            (r#"{"find":["email"],"action":"mask"}"#, GuardAction::Mask),
+        ] {
+            let definition: GuardDefinition = serde_json::from_str(text).unwrap();
+            assert_eq!(definition.action.at(GuardPlace::Arguments), in_arguments);
+            assert_eq!(definition.action.at(GuardPlace::Results), GuardAction::Mask);
+            assert_eq!(serde_json::to_string(&definition).unwrap(), text);
+        }
     }
 }

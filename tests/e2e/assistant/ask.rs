@@ -284,7 +284,9 @@ async fn the_text_of_a_file_is_replaced_only_on_request() {
     );
 
     // The answer says that a guard has changed what was written.
-    node.cli(&["guard", "set", "mail", "--find", "email"]).await.ok();
+    node.cli(&["guard", "set", "mail", "--find", "email", "--action", "mask"])
+        .await
+        .ok();
     let said = node
         .cli(&[
             "ask",

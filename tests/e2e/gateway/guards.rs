@@ -40,9 +40,17 @@ async fn sensitive_data_is_masked_refused_or_noted() {
     let (node, upstream) = shop().await;
     let text = "write to ana@example.com, card 4111 1111 1111 1111";
     assert_eq!(echo(&node, text).await, text);
-    node.cli(&["guard", "set", "privacy", "--find", "email,card"])
-        .await
-        .ok();
+    node.cli(&[
+        "guard",
+        "set",
+        "privacy",
+        "--find",
+        "email,card",
+        "--action",
+        "mask",
+    ])
+    .await
+    .ok();
     let masked = "write to [masked email], card [masked card]";
     assert_eq!(echo(&node, text).await, masked);
     let client = node.mcp("/mcp", Era::Legacy).await;
@@ -77,6 +85,37 @@ async fn sensitive_data_is_masked_refused_or_noted() {
     assert_eq!(echo(&node, text).await, text);
 }
 
+#[tokio::test]
+async fn by_default_no_tool_gets_a_mask() {
+    let (node, upstream) = shop().await;
+    node.cli(&["guard", "set", "privacy", "--find", "email"])
+        .await
+        .ok();
+    let before = upstream.calls();
+    for (text, reason) in [
+        ("write to ana@example.com", "found sensitive data (email)"),
+        ("write to [masked email]", "found its mask [masked email]"),
+    ] {
+        let call = json!({ "arguments": { "text": text } });
+        let refused = node.api.post(CALL, &call).await.problem(403, "T4211");
+        assert!(refused["detail"].as_str().unwrap().contains(reason), "{refused}");
+    }
+    assert_eq!(upstream.calls(), before);
+    assert_eq!(echo(&node, "[masked card]").await, "[masked card]");
+
+    let text = "ana@example.com";
+    for (action, is_refused) in [("mask", false), ("mask_results", true)] {
+        node.cli(&["guard", "set", "privacy", "--action", action])
+            .await
+            .ok();
+        let answer = node
+            .api
+            .post(CALL, &json!({ "arguments": { "text": text } }))
+            .await;
+        assert_eq!(answer.status == 403, is_refused, "{answer:?}");
+    }
+}
+
 /// A made-up token, assembled here so that scanners do not report this file.
 fn token() -> String {
     format!("gsk_{}", "a1B2".repeat(13))
@@ -108,7 +147,7 @@ async fn spacing_and_encodings_hide_nothing() {
 #[tokio::test]
 async fn the_caller_is_told_of_changed_arguments() {
     let (node, _upstream) = shop().await;
-    node.cli(&["guard", "set", "privacy", "--find", "email"])
+    node.cli(&["guard", "set", "privacy", "--find", "email", "--action", "mask"])
         .await
         .ok();
     let result = node
@@ -226,7 +265,7 @@ async fn logs_have_no_secrets() {
     let (start, end) = token.split_at(3);
     node.cli(&["server", "add", "broken", "--", "sh", "-c", script, start, end])
         .await
-        .ok();
+        .failed();
     let log = eventually("the server's line", WITHIN, async || {
         node.api
             .post(
@@ -257,7 +296,7 @@ async fn errors_that_quote_a_server_are_masked() {
     let script = "echo 'KeyError: ana@example.com' >&2; exit 1";
     node.cli(&["server", "add", "broken", "--", "sh", "-c", script])
         .await
-        .ok();
+        .failed();
     let call = "/api/v1/servers/broken/tools/any/call";
     eventually("an error that quotes the server", WITHIN, async || {
         let answer = node.api.post(call, &json!({ "arguments": {} })).await;
@@ -667,7 +706,7 @@ async fn a_notice_is_in_the_structured_content_where_the_schema_allows() {
     let server = [python[0].clone(), "-c".to_owned(), MAILS.to_owned()];
     node.add_server_with("mails", &["--answer-within", "strict=60s"], &server)
         .await;
-    node.cli(&["guard", "set", "privacy", "--find", "email"])
+    node.cli(&["guard", "set", "privacy", "--find", "email", "--action", "mask"])
         .await
         .ok();
     let to = json!({ "to": "ana@example.com" });

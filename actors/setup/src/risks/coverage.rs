@@ -206,7 +206,7 @@ fn is_guard_covered(former: &GuardDefinition, before: &Setup, after: &Setup) -> 
                         && selects_all(&guard.tools, &former.tools)
                         && places_of(guard).contains(place)
                         && has_all(&guard.find, &find)
-                        && acts_as_strictly(guard, former)
+                        && acts_as_strictly(guard, former, *place)
                 };
                 if !after.guards.values().any(covers) {
                     return false;
@@ -217,10 +217,10 @@ fn is_guard_covered(former: &GuardDefinition, before: &Setup, after: &Setup) -> 
     true
 }
 
-fn acts_as_strictly(guard: &GuardDefinition, former: &GuardDefinition) -> bool {
-    let strictness = |action| match action {
+fn acts_as_strictly(guard: &GuardDefinition, former: &GuardDefinition, place: GuardPlace) -> bool {
+    let strictness = |action: GuardAction| match action.at(place) {
         GuardAction::Note => 0,
-        GuardAction::Mask => 1,
+        GuardAction::MaskResults | GuardAction::Mask => 1,
         GuardAction::Refuse => 2,
     };
     let keeps_webhook = former.webhook.as_ref().is_none_or(|old| {

@@ -77,8 +77,9 @@ pub struct SetArgs {
     /// notice, and `_meta` lists the argument under `troupe/changedArguments`.
     #[arg(long, value_name = "DATA", value_delimiter = ',', value_parser = data, group = "what", help_heading = "Sensitive data")]
     find: Vec<SensitiveData>,
-    /// Action when --find finds data. mask: hide the data; refuse: refuse the call; note: allow the call and
-    /// record that the guard found data [default: mask].
+    /// Action when --find finds data. mask_results: hide the data in results, and refuse a call whose arguments contain it or
+    /// its mask; mask: also hide it in arguments, so that tools store and send the masks; refuse: refuse the call or withhold
+    /// its result; note: allow the call and record that the guard found data [default: mask_results].
     #[arg(long, value_name = "ACTION", value_parser = action, help_heading = "Sensitive data")]
     action: Option<GuardAction>,
     /// Shorten tool results above this size, in bytes, and add a link to the complete result.
@@ -147,7 +148,7 @@ fn data(text: &str) -> Result<SensitiveData, String> {
 
 fn action(text: &str) -> Result<GuardAction, String> {
     text.parse()
-        .map_err(|_| "expected mask, refuse or note".to_owned())
+        .map_err(|_| "expected mask_results, mask, refuse or note".to_owned())
 }
 
 fn place(text: &str) -> Result<GuardPlace, String> {
@@ -181,7 +182,15 @@ pub async fn run(client: &Client, command: GuardCommand, output: Output) -> Resu
             output.show(set, |guard: Guard| {
                 format!("{}: {}", guard.name, does(&guard.definition))
             })?;
-            notes(&name, known.as_ref(), &definition).for_each(|note| output.note(&note));
+            if let Some(before) = known
+                .as_ref()
+                .map(does)
+                .filter(|before| *before != does(&definition))
+            {
+                output.note(&format!(
+                    "note: this replaces the guard's former function ({before})"
+                ));
+            }
         }
         GuardCommand::List => {
             let guards = client.get(&["guards"], &[limit]).await?;
@@ -312,26 +321,6 @@ fn definition(args: SetArgs, known: Option<GuardDefinition>) -> Result<GuardDefi
     Ok(definition)
 }
 
-/// What a person may not expect of a guard that was set.
-fn notes(
-    name: &str,
-    before: Option<&GuardDefinition>,
-    guard: &GuardDefinition,
-) -> impl Iterator<Item = String> {
-    let replaced = before.map(does).filter(|before| *before != does(guard));
-    let masks_by_default =
-        !guard.find.is_empty() && guard.action == GuardAction::Mask && guard.places.is_empty();
-    let masks = masks_by_default.then(|| {
-        format!(
-            "note: the guard also masks arguments, so tools store and send the masks; results name the changed arguments. To mask \
-             only results, run `troupe guard set {name} --place results`"
-        )
-    });
-    let replaced =
-        replaced.map(|before| format!("note: this replaces the guard's former function ({before})"));
-    replaced.into_iter().chain(masks)
-}
-
 /// The webhook at another URL.
 fn changed_webhook(url: String, known: Option<GuardWebhook>) -> GuardWebhook {
     match known {
@@ -366,7 +355,14 @@ fn does(definition: &GuardDefinition) -> String {
     if definition.hold_changed_tools {
         return "blocks changed tools".to_owned();
     }
-    format!("{} {}", definition.action, joined(&definition.find))
+    let data = joined(&definition.find);
+    match definition.places[..] {
+        [place] => format!("{} {data}", definition.action.at(place)),
+        _ if definition.action == GuardAction::MaskResults => {
+            format!("mask {data} in results, refuse in arguments")
+        }
+        _ => format!("{} {data}", definition.action),
+    }
 }
 
 fn joined<T: ToString>(items: &[T]) -> String {

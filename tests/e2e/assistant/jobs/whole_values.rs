@@ -293,7 +293,7 @@ async fn a_reference_is_a_read(node: &Node, script: &Script, of_another_user: &V
         node.cli(&line.split(' ').collect::<Vec<_>>()).await.ok();
     };
     run_command("access ask everyone studio --after troupe --approver caller").await;
-    run_command("guard set addresses --find email --server studio").await;
+    run_command("guard set addresses --find email --action mask --server studio").await;
     run(&api, script, vec![mails_file(&not_utf8)]).await;
     assert_read(script, "a guard would change");
     run_command("guard set accounts --find iban --action refuse --server studio").await;

@@ -115,7 +115,7 @@ async fn tasks_are_read_and_cancelled_at_any_node_and_are_limited() {
 
 /// The tool's output schema is closed.
 async fn a_notice_is_in_the_structured_result(office: &Office, caller: &Caller) {
-    let guard = ["guard", "set", "privacy", "--find", "email"];
+    let guard = ["guard", "set", "privacy", "--find", "email", "--action", "mask"];
     office.cluster.nodes[office.entry].cli(&guard).await.ok();
     for is_legacy in [false, true] {
         let client = Client::new(caller, is_legacy).await;

@@ -5,7 +5,9 @@ import { coverageText, definitionOf, draftOf, guardText, missingIn } from "./gua
 const guard = (definition: GuardDefinition) => ({ name: "guard", definition, updated_at: "2026-12-01T00:00:00Z", updated_by: "admin" });
 
 it.each<[GuardDefinition, string, string]>([
-  [{ find: ["email", "card"] }, "Masks email addresses, payment card numbers", "arguments, results; all servers"],
+  [{ find: ["email", "card"] }, "Masks email addresses, payment card numbers in results, and refuses them in arguments", "arguments, results; all servers"],
+  [{ find: ["email"], action: "mask" }, "Masks email addresses", "arguments, results; all servers"],
+  [{ places: ["arguments"], find: ["email"] }, "Refuses calls with email addresses", "arguments; all servers"],
   [{ servers: ["crm*"], tools: ["get_*"], places: ["results"], find: ["iban"], action: "refuse" }, "Refuses calls with bank account numbers (IBAN)", "results; servers crm*; tools get_*"],
   [{ webhook: { url: "https://a.example", secret: "checks", timeout_ms: 200, when_unavailable: "allow" } }, "Sends calls to https://a.example", "arguments, results; all servers"],
   [{ places: ["approvals"], webhook: { url: "https://a.example" } }, "Requests approval from https://a.example", "calls that wait for approval; all servers"],

@@ -32,7 +32,7 @@ const RESULT_BYTES = 100_000;
 
 export function draftOf(guard?: Guard): GuardDraft {
   const definition: GuardDefinition = guard?.definition ?? {};
-  const { find = [], action = "mask", places = DEFAULT_PLACES, webhook, servers = [], tools = [] } = definition;
+  const { find = [], action = "mask_results", places = DEFAULT_PLACES, webhook, servers = [], tools = [] } = definition;
   return {
     name: guard?.name ?? "",
     kind: kindOf(definition),
@@ -78,7 +78,7 @@ export function definitionOf(draft: GuardDraft): GuardDefinition {
     ...(tools.length > 0 && kind !== "changed_tools" && { tools }),
     ...((kind === "find" || kind === "webhook") && !isDefault && { places }),
     ...(kind === "find" && { find }),
-    ...(kind === "find" && action !== "mask" && { action }),
+    ...(kind === "find" && action !== "mask_results" && { action }),
     ...(kind === "webhook" && { webhook }),
     ...(kind === "large_results" && { keep_results_over_bytes: resultBytes ?? RESULT_BYTES }),
     ...(kind === "changed_tools" && { hold_changed_tools: true }),
@@ -88,9 +88,12 @@ export function definitionOf(draft: GuardDraft): GuardDefinition {
 
 /** The effect of a guard, such as "Masks email addresses". */
 export function guardText(definition: GuardDefinition): string {
-  const { find = [], action = "mask", places, webhook } = definition;
+  const { find = [], action = "mask_results", places, webhook } = definition;
   const data = find.map((kind) => DATA[kind]).join(", ");
-  const actions = { mask: `Masks ${data}`, refuse: `Refuses calls with ${data}`, note: `Records calls that contain ${data}` };
+  const mask = `Masks ${data}`;
+  const refuse = `Refuses calls with ${data}`;
+  const byPlace = places?.length === 1 ? (places[0] === "results" ? mask : refuse) : `${mask} in results, and refuses them in arguments`;
+  const actions = { mask_results: byPlace, mask, refuse, note: `Records calls that contain ${data}` };
   const isOnlyApprovals = places?.every((place) => place === "approvals");
   return {
     find: actions[action],

@@ -20,7 +20,8 @@
     changed_tools: "Block changed tools until you accept the changes",
   };
   const ACTIONS: Record<GuardAction, string> = {
-    mask: "Mask the data",
+    mask_results: "Mask the data in results, and refuse calls that contain it",
+    mask: "Mask the data, also in what tools store and send",
     refuse: "Refuse the call, or withhold the result",
     note: "Allow the call, and note the kind of data in the call record",
   };

@@ -15,7 +15,7 @@ use troupe_protocol::mcp::{Era, ListKind, method};
 use troupe_runtime::blocking;
 use troupe_runtime::clock;
 use troupe_runtime::{Deadline, boxed_future};
-use troupe_secrets::sensitive::{MaskFindings, MaskPurpose, Masker};
+use troupe_secrets::sensitive::{MASK_PREFIX, MaskFindings, MaskPurpose, Masker};
 
 use super::GuardsHandle;
 use super::change_notice::{ChangeNotice, with_notice};
@@ -444,7 +444,7 @@ async fn find(
         .guards(view)
         .filter(|guard| !guard.definition.find.is_empty());
     for guard in guards {
-        let action = match guard.definition.action {
+        let action = match guard.definition.action.at(part.place) {
             // A masked address or beginning of a word would ask for something else.
             GuardAction::Mask if part.place == GuardPlace::Arguments && !part.has_arguments() => {
                 GuardAction::Refuse
@@ -466,13 +466,24 @@ async fn find(
             notes: vec![format!("{}: refused {what} in {}", guard.name, part.place)],
             decider: part.decider(guard, &format!("found {what} in")),
         };
+        if let Some(mask) = returned_mask(guard, part, text) {
+            let reason = format!(
+                "guard {:?} found its mask {mask} in the arguments, and the tool would use that in place of the data; leave the \
+                 masked part out, and repeat the call",
+                guard.name
+            );
+            return Err(GuardRefusal {
+                reason,
+                ..refused("a mask")
+            });
+        }
         let Some(found) = look_through(seen, guard, part).await else {
             match action {
                 GuardAction::Note => checked.notes.push(format!(
                     "{}: skipped {} of more than {CHECKED_BYTES_MAX} bytes",
                     guard.name, part.place
                 )),
-                GuardAction::Mask | GuardAction::Refuse => {
+                GuardAction::MaskResults | GuardAction::Mask | GuardAction::Refuse => {
                     let reason = format!(
                         "the {} exceed the {CHECKED_BYTES_MAX} bytes that guard {:?} can check; send or request less data",
                         part.place, guard.name
@@ -494,7 +505,7 @@ async fn find(
             GuardAction::Note => checked
                 .notes
                 .push(format!("{}: found {data} in {}", guard.name, part.place)),
-            GuardAction::Mask => {
+            GuardAction::MaskResults | GuardAction::Mask => {
                 checked
                     .notes
                     .push(format!("{}: masked {data} in {}", guard.name, part.place));
@@ -507,6 +518,22 @@ async fn find(
         }
     }
     Ok(())
+}
+
+/// A mask of this guard in the arguments. A caller that reads a file and writes it back would replace the data with it.
+fn returned_mask(guard: &Guard, part: &CheckedPart<'_>, text: &RawValue) -> Option<String> {
+    let is_checked = guard.definition.action == GuardAction::MaskResults
+        && part.place == GuardPlace::Arguments
+        && part.request.is_tool_call();
+    if !is_checked {
+        return None;
+    }
+    let mut masks = guard
+        .definition
+        .find
+        .iter()
+        .map(|data| format!("{MASK_PREFIX}{data}]"));
+    masks.find(|mask| text.get().contains(mask))
 }
 
 /// Nothing if the text is too large.

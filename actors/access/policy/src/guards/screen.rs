@@ -59,7 +59,8 @@ impl TextMask {
     ) -> Option<Self> {
         let found_by = |actions: &[GuardAction]| {
             let guards = view.about(GuardPlace::Results, route, tool);
-            let guards = guards.filter(|guard| actions.contains(&guard.definition.action));
+            let guards =
+                guards.filter(|guard| actions.contains(&guard.definition.action.at(GuardPlace::Results)));
             let mut data: Vec<_> = guards
                 .flat_map(|guard| guard.definition.find.iter().copied())
                 .collect();
