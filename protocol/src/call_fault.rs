@@ -58,14 +58,14 @@ fn fault_of(code: Code) -> Option<Fault> {
         ScimFilter | ScimPath | ScimTarget | ScimMutability | ServerExists | VersionExists | VersionNotFound
         | InvalidManifest | ServerIsBuiltIn | InvalidImport | InvalidVirtualServer | TooManyVirtualServers
         | CatalogNotFound | CatalogUnreadable | CatalogEntryNotFound | NotInstallable | InvalidSetup
-        | RiskNotAccepted | PlanChanged | LoginCodeInvalid | KeyNotFound | LastAdminKey | InvalidName
+        | ChangeTakenBack | RiskNotAccepted | PlanChanged | LoginCodeInvalid | KeyNotFound | LastAdminKey | InvalidName
         | KeyExists | UserNotFound | UserExists | GroupNotFound | AccessRuleNotFound | StillInUse
         | LimitNotFound | InvalidLimit | TooManyLimits | GuardNotFound | InvalidGuard | TooManyGuards
         | ToolChangeNotFound | NothingFits | ConversationNotFound | TurnInProgress | PlannerUnavailable
         | ModelMissing | CallDenied | CallForbidden | ApprovalNotPending | TurnBudgetSpent
         | ContextUnavailable | TooManyConversations | ConversationFull | FormNotPending | ContentFiltered
         | ScreenNotFound | ScreenForbidden | InvalidSetting | RecordNotFound | DocumentNotFound
-        | DocumentUnreadable | DocumentKindUnknown | TooManyDocuments | ActorNotFound | ConfirmationMissing
+        | DocumentUnreadable | DocumentKindUnknown | DocumentExists | TooManyDocuments | ActorNotFound | ConfirmationMissing
         | TraceNotFound | NodeNotFound | NodeNameTaken | JoinRefused | MajorityNeeded | BackupInvalid
         | ClusterSettingsDiffer | NodeRunsLongCalls | SoundUnreadable | SoundTooLong | SpeechEndpointFailed | PictureUnreadable
         | PictureTooLarge | VisionEndpointFailed | ModelUnknown | ModelBusy | ModelUnavailable

@@ -255,6 +255,12 @@ pub struct NewDocumentQuery {
     /// Relative path in the collection, such as `2024/report.pdf`. The file replaces the document with this path as
     /// its next version, unless the two are equal.
     pub path: Option<String>,
+    /// Make the file the next version of the document that has its name and other content. Default: refuse the file.
+    #[serde(default)]
+    pub replace: bool,
+    /// The file is attached in a chat, and stays separate from other documents of its name. Not with `path` or `replace`.
+    #[serde(default)]
+    pub attachment: bool,
 }
 
 /// A file that a client is about to upload.

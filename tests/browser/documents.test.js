@@ -112,6 +112,20 @@ test("the library searches the texts of documents, and deletes documents", async
   assertNoComplaints(page, "the library");
 });
 
+test("a second file of one name replaces the first only on request", async () => {
+  const page = await loggedIn(browser, node);
+  await addToLibrary(page, file("terms.md", "The notice period is four weeks."));
+  const row = page.getByRole("row", { name: /terms\.md/ });
+  await row.waitFor();
+  await page.getByRole("list", { name: "Attached files" }).waitFor({ state: "detached" });
+  await page.locator("input[type=file]").setInputFiles(file("terms.md", "The notice period is six weeks."));
+  await page.getByText("Another document has this name.").waitFor();
+  await page.getByRole("button", { name: "Replace terms.md" }).click();
+  await row.getByText("Version 2").waitFor();
+  assert.equal(await row.count(), 1);
+  await node.cli("document", "remove", "terms.md");
+});
+
 test("a shared document shows its owner, and others cannot delete it", async () => {
   const handbook = join(node.folder, "staff-handbook.txt");
   writeFileSync(handbook, "The office is closed on Fridays.");

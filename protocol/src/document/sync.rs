@@ -115,6 +115,9 @@ pub struct SyncTarget {
     /// The last report.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub report: Option<SyncReport>,
+    /// The folder of the caller's last sync, if this is the personal collection.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub personal_source: Option<String>,
     /// Maximum size of a file.
     pub file_bytes_max: u64,
     /// Documents that the caller can still add.

@@ -64,11 +64,9 @@ async fn quotas_limit_each_user_and_the_status_warns_before_the_cluster_is_full(
     let ada = add_user(&node, "ada").await;
     let bob = add_user(&node, "bob").await;
     let add = async |api: &Api, text: String| {
-        Answer::of(
-            api.request(Method::POST, "/api/v1/documents?name=note.txt")
-                .body(text),
-        )
-        .await
+        let name: String = text.chars().filter(|c| *c != ' ').take(8).collect();
+        let upload = api.request(Method::POST, &format!("/api/v1/documents?name={name}.txt"));
+        Answer::of(upload.body(text)).await
     };
     let refusal = |answer: Answer| answer.problem(409, "T6104")["detail"].to_string();
     let status = async || node.cli(&["status"]).await.stdout;

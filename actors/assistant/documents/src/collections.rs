@@ -147,6 +147,7 @@ impl DocumentsHandle {
             }
             Ok(())
         };
+        trees.erase_personal_sources(identities).await?;
         let (documents, collections) = trees.read()?;
         let mut of_others = HashSet::new();
         let mut private = Vec::new();

@@ -37,6 +37,17 @@ pub enum DocumentError {
     NotMovable(DocumentId),
     #[error("another document has the path {0:?}; remove it, or choose another path")]
     PathTaken(String),
+    /// `giver`: who added it, if that is another person.
+    #[error(
+        "the document {name} exists already with other content{}; to make this file its next version, use `troupe document add` \
+         with --replace (in the API, `replace=true`); to keep both, rename the file",
+        .giver.as_ref().map(|giver| format!(", added by {giver}")).unwrap_or_default()
+    )]
+    Exists { name: String, giver: Option<String> },
+    #[error(
+        "document {0} can get a further version only after all nodes are upgraded; until then, remove it, and add the file again"
+    )]
+    NoVersionsYet(DocumentId),
     #[error("collection {0} has an owner; only the collections of removed users can be taken over")]
     HasOwner(CollectionName),
     #[error("the report of a sync has {0} bytes; the limit is {SYNC_REPORT_BYTES_MAX}")]
@@ -197,6 +208,8 @@ impl Coded for DocumentError {
             Self::Query(QueryError::TooSlow) => Code::DeadlineExceeded,
             Self::Query(_) | Self::NoPage { .. } | Self::NothingToSee(_) => Code::ArgumentsInvalid,
             Self::ForeignCollection(_) | Self::NotManaged(_) | Self::HasOwner(_) => Code::Forbidden,
+            Self::Exists { .. } => Code::DocumentExists,
+            Self::NoVersionsYet(_) => Code::WireVersionUnsupported,
             Self::NotEmpty(_) => Code::StillInUse,
             Self::Closed(_) => Code::WriteConflict,
             Self::Kind(_) => Code::DocumentKindUnknown,

@@ -76,8 +76,7 @@ use troupe_runtime::blocking;
 use troupe_runtime::clock;
 
 pub use crate::handle::sync::FailedSync;
-pub use crate::handle::upload::NewDocument;
-pub use crate::handle::upload::file_name;
+pub use crate::handle::upload::{NewDocument, UploadMode, file_name};
 pub use crate::querying::result_tables::{CsvFile, ResultTables};
 pub use content::{DocumentExcerpt, ExcerptLength, ExcerptStart};
 pub use error::DocumentError;

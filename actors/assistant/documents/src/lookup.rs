@@ -105,7 +105,7 @@ fn choose_latest<'a>(
     let has_one_address = found
         .iter()
         .all(|other| folded(&other.address()) == folded(&latest.address()));
-    let paths = found.iter().filter(|other| other.version.is_some()).count();
+    let paths = found.iter().filter(|other| other.path().is_some()).count();
     if has_one_address && paths <= 1 {
         Ok(latest)
     } else {

@@ -12,9 +12,9 @@ use ulid::Ulid;
 
 use super::error::DocumentError;
 use super::handle::DocumentsHandle;
-use super::record::{DocumentRecord, ProcessingStage, Uploader};
+use super::record::{DocumentRecord, ProcessingStage, Replacement, Uploader};
 use crate::attachments::{ProducedFile, ResultFileStore};
-use crate::handle::upload::{NewDocument, file_name, media_type_of};
+use crate::handle::upload::{NewDocument, UploadMode, file_name, media_type_of};
 
 /// Keeps the files of conversations as documents.
 pub struct ProducedFiles {
@@ -42,7 +42,7 @@ impl ProducedFiles {
             path: None,
             collection: CollectionName::default(),
             file: file.bytes,
-            is_passing: true,
+            mode: UploadMode::AttachBriefly,
         };
         let (media_type, stage) = match media_type_of(&new.name, &new) {
             Ok(media_type) => (media_type, ProcessingStage::Unread),
@@ -62,12 +62,16 @@ impl ProducedFiles {
             stage,
             passing_until: Some(now.into()),
             conversations: vec![conversation],
+            is_attachment: false,
             version: None,
             follows_rights: false,
             stale: None,
             failed_version: None,
         };
-        let added = self.documents.writer().store(record, new.file, principal).await?;
+        let writer = self.documents.writer();
+        let added = writer
+            .store(record, &Replacement::default(), new.file, principal)
+            .await?;
         Ok(Attachment {
             id: added.id,
             name: added.name,

@@ -8,6 +8,7 @@ mod earlier_releases;
 mod full_disk;
 mod kinds;
 mod library;
+mod namesakes;
 
 use bytes::Bytes;
 use troupe_blobs::BlobService;
@@ -138,7 +139,7 @@ impl Bed {
             path: None,
             collection: collection.map_or_else(CollectionName::default, |name| name.parse().unwrap()),
             file: Bytes::copy_from_slice(file),
-            is_passing: false,
+            mode: UploadMode::Add,
         };
         let added = self.documents.writer().add(new, by).await.unwrap();
         let read = self
@@ -312,7 +313,7 @@ async fn principals_see_their_own_and_shared_documents() {
         path: None,
         collection: name,
         file: Bytes::from_static(b"x"),
-        is_passing: false,
+        mode: UploadMode::Add,
     };
     assert_eq!(
         bed.documents
@@ -344,7 +345,7 @@ async fn attachment_is_found_by_its_id_and_expires_after_a_day() {
     let (_folder, store) = store();
     let bed = bed(&store).await;
     let ada = named("ada", Role::User);
-    let give = async |is_passing| {
+    let give = async |mode| {
         let new = NewDocument {
             name: "menu.txt".to_owned(),
             media_type: None,
@@ -352,11 +353,11 @@ async fn attachment_is_found_by_its_id_and_expires_after_a_day() {
             path: None,
             collection: CollectionName::default(),
             file: Bytes::from_static(b"Soup of the day: leek."),
-            is_passing,
+            mode,
         };
         bed.documents.writer().add(new, &ada).await.unwrap().id
     };
-    let id = give(true).await;
+    let id = give(UploadMode::AttachBriefly).await;
     let read = bed.documents.ready(&[id], &ada, Deadline::within(PATIENCE)).await;
     read.unwrap();
     assert_eq!(bed.documents.list(None, &ada), []);
@@ -371,13 +372,13 @@ async fn attachment_is_found_by_its_id_and_expires_after_a_day() {
 
     let in_hours = |hours| (clock::precise() + Duration::from_hours(hours)).into();
     remove_passed(&bed.documents.shared, in_hours(23)).await;
-    assert_eq!(give(true).await, id, "it is still there");
+    assert_eq!(give(UploadMode::AttachBriefly).await, id, "it is still there");
     remove_passed(&bed.documents.shared, in_hours(25)).await;
     let is_gone = || bed.documents.view().documents.is_empty();
     eventually(PATIENCE, is_gone).await.unwrap();
 
-    let id = give(true).await;
-    assert_eq!(give(false).await, id, "who gives it to keep keeps it");
+    let id = give(UploadMode::AttachBriefly).await;
+    assert_eq!(give(UploadMode::Add).await, id, "who gives it to keep keeps it");
     remove_passed(&bed.documents.shared, in_hours(25)).await;
     assert_eq!(bed.documents.list(None, &ada).len(), 1);
     bed.root.shutdown().await;

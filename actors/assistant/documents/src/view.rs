@@ -359,6 +359,7 @@ mod tests {
             passing_until: None,
             conversations: Vec::new(),
             version: None,
+            is_attachment: false,
             follows_rights: false,
             stale: None,
             failed_version: None,

@@ -82,9 +82,10 @@ pub async fn run(
     let mut has_unread_images = false;
     if !args.document.is_empty() {
         let mut attached = Vec::new();
-        let encoding = Vec::from_iter(args.encoding.map(|name| ("encoding", name)));
+        let mut options = vec![("attachment", "true".to_owned())];
+        options.extend(args.encoding.map(|name| ("encoding", name)));
         for file in &args.document {
-            attached.push(document::add(client, file, &encoding).await?.id);
+            attached.push(document::add(client, file, &options).await?.id);
         }
         // Reading a book takes longer than the timeout of an answer.
         for id in &attached {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, timeout_at};
 use troupe_conversation::{ConversationError, NewTurn, TurnPosition, TurnStream};
-use troupe_documents::NewDocument;
+use troupe_documents::{NewDocument, UploadMode};
 use troupe_edge::audited::AuditScope;
 use troupe_protocol::{
     access::Principal,
@@ -259,7 +259,7 @@ async fn attached(
             path: None,
             collection: CollectionName::default(),
             file: file.bytes.into(),
-            is_passing: true,
+            mode: UploadMode::AttachBriefly,
         };
         let audited = AuditScope::begin(&state.audit_log, principal, "document.add", &new.name);
         let added = state.documents.writer().add(new, principal).await;

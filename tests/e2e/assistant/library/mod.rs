@@ -3,6 +3,7 @@
 mod addresses;
 mod freshness;
 mod rights;
+mod slips;
 mod stale;
 mod sync;
 

@@ -276,6 +276,10 @@ async fn the_personal_collection_marks_deleted_files(node: &Node) {
     let wrong = node.scratch().join("wrong");
     write(&wrong, "raft.md", "The raft is blue.");
     sync_personal(&wrong).await.failed();
+    for name in ["oar.md", "sail.md"] {
+        write(&wrong, name, format!("This is {name}."));
+    }
+    assert!(sync_personal(&wrong).await.failed().contains("another folder"));
     assert_eq!(look_up(node, "canoe.md").await["stale"], Value::Null);
 
     for name in ["canoe.md", "oar.md"] {

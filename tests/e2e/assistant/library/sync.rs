@@ -296,11 +296,8 @@ async fn add_takes_folders_and_replaces_only_on_request() {
     read(&node.api, "parcel.txt", sentence(0, "green").into()).await;
     write(&node.scratch(), "parcel.txt", sentence(0, "amber"));
     let file = node.scratch().join("parcel.txt");
-    let added = add(&file, &[]).await;
-    assert!(
-        added.code == Some(0) && added.stderr.contains("parcel.txt exists already"),
-        "{added:?}"
-    );
+    let refused = add(&file, &[]).await.failed();
+    assert!(refused.contains("parcel.txt exists already"), "{refused}");
     add(&file, &["--replace"]).await.ok();
     assert_eq!(documents(&node.api, "personal").await.len(), 1);
     let found = search(&node.api, &word(0)).await;
@@ -326,6 +323,8 @@ async fn add_takes_folders_and_replaces_only_on_request() {
 
     // A single file replaces the document with its path, and none that has only its name.
     write(&folder, "2025/plan.txt", sentence(1, "amber"));
+    let refused = add(&folder.join("2025/plan.txt"), &[]).await.failed();
+    assert!(refused.contains("2025/plan.txt exists already"), "{refused}");
     add(&folder.join("2025/plan.txt"), &["--replace"]).await.ok();
     let found = search(&node.api, &word(1)).await;
     assert!(found.contains("amber") && !found.contains("green"), "{found}");

@@ -23,7 +23,7 @@ fn unconfirmed_nodes(answer: &Answer) -> Option<&str> {
 
 /// Creates a chat and a document at the same time. Both answers must name the node.
 async fn assert_changes_name(api: &Api, absent: usize, content: &str) {
-    let upload = api.request(Method::POST, "/api/v1/documents?name=note.txt");
+    let upload = api.request(Method::POST, "/api/v1/documents?name=note.txt&replace=true");
     let new_chat = json!({});
     let (chat, document) = tokio::join!(
         api.post("/api/v1/conversations", &new_chat),

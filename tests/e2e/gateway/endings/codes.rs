@@ -8,7 +8,7 @@ pub const NO_ENDINGS: &[(&str, &[Code])] = &[
     ("only routes that administer the cluster or sign people in return them", &[
         ScimFilter, ScimPath, ScimTarget, ScimMutability, ServerExists, VersionExists, VersionNotFound,
         InvalidManifest, ServerIsBuiltIn, InvalidImport, InvalidVirtualServer, TooManyVirtualServers,
-        CatalogNotFound, CatalogUnreadable, CatalogEntryNotFound, NotInstallable, InvalidSetup,
+        CatalogNotFound, CatalogUnreadable, CatalogEntryNotFound, NotInstallable, InvalidSetup, ChangeTakenBack,
         RiskNotAccepted, PlanChanged, LoginCodeInvalid, KeyNotFound, LastAdminKey, InvalidName, KeyExists,
         UserNotFound, UserExists, GroupNotFound, AccessRuleNotFound, StillInUse, LimitNotFound, InvalidLimit,
         TooManyLimits, GuardNotFound, InvalidGuard, TooManyGuards, ToolChangeNotFound, InvalidSetting,
@@ -21,7 +21,7 @@ pub const NO_ENDINGS: &[(&str, &[Code])] = &[
         ConversationFull, FormNotPending, ContentFiltered, ScreenNotFound, ScreenForbidden,
     ]),
     ("documents and models return them; a built-in tool's error is an error of the tool", &[
-        DocumentNotFound, DocumentUnreadable, DocumentKindUnknown, TooManyDocuments, SoundUnreadable,
+        DocumentNotFound, DocumentUnreadable, DocumentKindUnknown, DocumentExists, TooManyDocuments, SoundUnreadable,
         SoundTooLong, SpeechEndpointFailed, PictureUnreadable, PictureTooLarge, VisionEndpointFailed,
         ModelUnknown, ModelBusy, ModelUnavailable, EmbeddingEndpointFailed,
     ]),

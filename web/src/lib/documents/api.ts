@@ -52,12 +52,15 @@ export async function fileBytes(id: string, signal?: AbortSignal): Promise<Array
   return (await request("GET", path`/api/v1/documents/${id}/file`, undefined, { signal, headers: { accept: "*/*" } })).arrayBuffer();
 }
 
+/** Where a file goes, and what it does about a document of its name. */
+export type UploadOptions = { collection?: string; replace?: true; attachment?: true };
+
 /** Uploads a file. `onprogress` receives the progress, 0 to 1, which `fetch` does not report. */
-export async function upload(file: File, onprogress: (share: number) => void, signal: AbortSignal, collection?: string): Promise<Document> {
+export async function upload(file: File, onprogress: (share: number) => void, signal: AbortSignal, options: UploadOptions): Promise<Document> {
   await get("/documents/check", { name: file.name, size_bytes: file.size }, { signal });
   return new Promise((resolve, reject) => {
     const request = new XMLHttpRequest();
-    request.open("POST", withQuery(here("/api/v1/documents"), { name: file.name, collection }));
+    request.open("POST", withQuery(here("/api/v1/documents"), { name: file.name, ...options }));
     request.setRequestHeader("accept", "application/json");
     request.setRequestHeader("content-type", file.type || "application/octet-stream");
     request.upload.onprogress = ({ loaded, total }) => onprogress(total ? loaded / total : 0);

@@ -1,10 +1,10 @@
 // Attachments of the next question: files with their progress, and a screenshot.
-import { wasAborted } from "$lib/api";
+import { ProblemError, wasAborted } from "$lib/api";
 import { plural } from "$lib/format";
 import { type ScreenShot, sendScreenShot } from "$lib/screen";
 import { toasts } from "$lib/toasts.svelte";
 import type { Document } from "$lib/types";
-import { document, upload } from "./api";
+import { document, upload, type UploadOptions } from "./api";
 
 export type GivenFile = {
   key: number;
@@ -19,8 +19,11 @@ export type GivenFile = {
   problem: string | null;
   /** What was not read, and what is wrong with the file. */
   notes: string[];
+  /** The upload, if it was refused because another document has its name. */
+  refused?: { file: File; options: UploadOptions };
 };
 
+const DOCUMENT_EXISTS = "T6105";
 const LOOK_EVERY_MS = 400;
 export const ATTACHMENTS_MAX = 16;
 
@@ -41,12 +44,20 @@ export class Attachments {
     return this.items.flatMap(({ id, stage }) => (id && stage === "ready" ? [id] : []));
   }
 
-  add(files: Iterable<File>, collection?: string): void {
+  add(files: Iterable<File>, options: UploadOptions = { attachment: true }): void {
     const given = [...files];
     const added = given.slice(0, Math.max(0, ATTACHMENTS_MAX - this.items.length));
-    for (const file of added) void this.#give(file, collection);
+    for (const file of added) void this.#give(file, options);
     const excess = given.length - added.length;
     if (excess > 0) toasts.failed(`${plural(excess, "file")} not added`, `the limit is ${ATTACHMENTS_MAX} files at a time`);
+  }
+
+  /** Uploads a refused file again, as the next version of the document that has its name. */
+  replace(key: number): void {
+    const refused = this.items.find((item) => item.key === key)?.refused;
+    if (!refused) return;
+    this.#drop([key]);
+    void this.#give(refused.file, { ...refused.options, replace: true });
   }
 
   /** Removes an attachment. An uploaded file stays in the library, where it may have been before. */
@@ -81,14 +92,14 @@ export class Attachments {
     this.#drop(this.items.map(({ key }) => key));
   }
 
-  async #give(file: File, collection?: string): Promise<void> {
+  async #give(file: File, options: UploadOptions): Promise<void> {
     const key = this.#next++;
     const giving = new AbortController();
     this.#giving.set(key, giving);
     const preview = file.type.startsWith("image/") ? URL.createObjectURL(file) : null;
     this.items = [...this.items, { key, name: file.name, mediaType: file.type, preview, stage: "uploading", progress: 0, id: null, problem: null, notes: [] }];
     try {
-      let read = await upload(file, (progress) => this.#change(key, { progress }), giving.signal, collection);
+      let read = await upload(file, (progress) => this.#change(key, { progress }), giving.signal, options);
       for (;;) {
         this.#change(key, { id: read.id, stage: read.status, progress: read.progress, problem: read.problem?.detail ?? null, notes: read.notes ?? [] });
         if (read.status === "ready" || read.status === "failed") break;
@@ -97,7 +108,8 @@ export class Attachments {
         read = await document(read.id, giving.signal);
       }
     } catch (error) {
-      if (!wasAborted(error)) this.#change(key, { stage: "failed", problem: (error as Error).message });
+      if (error instanceof ProblemError && error.code === DOCUMENT_EXISTS) this.#change(key, { stage: "failed", problem: "Another document has this name.", refused: { file, options } });
+      else if (!wasAborted(error)) this.#change(key, { stage: "failed", problem: (error as Error).message });
     } finally {
       this.#giving.delete(key);
     }

@@ -7,7 +7,7 @@
   import { blamesImageModel } from "$lib/models";
   import ModelOffer from "./ModelOffer.svelte";
 
-  let { attachments }: { attachments: Attachments } = $props();
+  let { attachments, onreplace }: { attachments: Attachments; onreplace?: (key: number) => void } = $props();
 
   const STAGES: Record<GivenFile["stage"], string> = { uploading: "Uploading", reading: "Reading", indexing: "Indexing", ready: "Ready", failed: "Cannot be read" };
 </script>
@@ -38,6 +38,9 @@
             {file.problem ?? STAGES[file.stage]}{#if going}&nbsp;{percent(file.progress)}{/if}
           </span>
         </span>
+        {#if file.refused && onreplace}
+          <button type="button" class="btn btn-small" aria-label="Replace {file.name}" title="Make this file the next version of that document" onclick={() => onreplace(file.key)}>Replace</button>
+        {/if}
         <button type="button" class="btn btn-quiet btn-small btn-icon" aria-label="Remove {file.name}" title="Remove" onclick={() => attachments.remove(file.key)}><X class="size-3.5" aria-hidden="true" /></button>
         {#if going}<span class="bg-accent absolute bottom-0 left-0 h-0.5 transition-[width]" style:width="{file.progress * 100}%" aria-hidden="true"></span>{/if}
       </li>

@@ -71,7 +71,16 @@
   }
 
   async function give(files: Iterable<File>) {
-    given.add(files, target);
+    given.add(files, { collection: target });
+    await showGiven();
+  }
+
+  async function replace(key: number) {
+    given.replace(key);
+    await showGiven();
+  }
+
+  async function showGiven() {
     await given.settled().catch(() => {}); // the tray says what is wrong
     given.clear();
     folder = []; // so that the new files are listed
@@ -97,7 +106,7 @@
       <input bind:this={picker} type="file" multiple accept={ACCEPTED} class="hidden" aria-hidden="true" tabindex="-1" onchange={() => give(picker.files ?? []).finally(() => (picker.value = ""))} />
       <button type="button" class="btn btn-primary" onclick={() => picker.click()}><Upload class="size-4" aria-hidden="true" />Add files</button>
     </header>
-    <FileTray attachments={given} />
+    <FileTray attachments={given} onreplace={replace} />
     <Search bind:value={question} label={folder.length > 0 ? "Search in this folder" : "Search in all documents"} />
     <FolderNavigation documents={list.data?.documents ?? []} bind:folder />
     {#if question.trim() !== ""}

@@ -1,6 +1,7 @@
 //! The handle with which the rest of the node uses documents.
 
 mod follower;
+pub(crate) mod namesakes;
 pub(crate) mod sync;
 pub(crate) mod upload;
 
@@ -326,12 +327,15 @@ impl DocumentsHandle {
         let entry = self.entry_where(id, is_known).await?;
         let view = self.view();
         let collection = &entry.record.collection;
-        if !view.may_remove(&entry.record, principal) {
+        // The present version goes, too, and it may be another person's.
+        let present_id = entry.record.replaced_by().unwrap_or(id);
+        let present = view.documents.get(&present_id).unwrap_or(&entry);
+        if !view.may_remove(&entry.record, principal) || !view.may_remove(&present.record, principal) {
             return Err(DocumentError::ForeignCollection(collection.clone()));
         }
         // A folder that is mirrored may be empty for a moment, and must not lose its collection.
-        let mut others = view.documents.values().filter(|other| other.record.id != id);
-        let is_last = entry.record.version.is_none()
+        let mut others = view.present().filter(|other| other.record.id != present_id);
+        let is_last = present.record.path().is_none()
             && !collection.is_personal()
             && !others.any(|other| other.record.collection == *collection);
         self.shared.tools.trees.remove(&entry.record, is_last).await?;

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use troupe_protocol::access::Principal;
+use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::document::{
     CollectionName, DocumentId, PictureModels, StaleDocument, StaleReason, SyncReport, SyncState, SyncTarget,
 };
@@ -75,11 +76,16 @@ impl FolderSyncs<'_> {
         {
             pictures_without_text.append(&mut record.pictures_without_text);
         }
+        let mut personal_source = None;
+        if name.is_personal() {
+            personal_source = self.documents.shared.tools.trees.personal_source(principal)?;
+        }
         let left_in_cluster = capacity.documents_max.saturating_sub(view.present().count());
         Ok(SyncTarget {
             is_new: known.is_none() && !name.is_personal(),
             takes_reports: !name.is_personal(),
             report: record.map(|record| record.report),
+            personal_source,
             file_bytes_max,
             documents_left: capacity
                 .documents_per_user_max
@@ -92,7 +98,7 @@ impl FolderSyncs<'_> {
     }
 
     /// Stores the report of a sync, and marks the documents that it names. It creates a new collection, so that what is left out is
-    /// known before the first upload. The personal collection takes only the marks.
+    /// known before the first upload. The personal collection takes only the marks and the folder.
     ///
     /// # Errors
     /// When the principal may not write to the collection, the report is too large, or the write fails.
@@ -105,6 +111,18 @@ impl FolderSyncs<'_> {
         let stale_documents = report.stale_documents.take();
         if name.is_personal() {
             let stale = stale_documents.ok_or_else(|| DocumentError::NoCollection(name.to_string()))?;
+            let shared = &self.documents.shared;
+            // A node of format 6 would not erase the folder with its person.
+            if !report.is_unfinished && shared.cluster.membership().format() >= ClusterFormat::V7 {
+                if report.source.len() > SYNC_REPORT_BYTES_MAX {
+                    return Err(DocumentError::ReportTooLarge(report.source.len()));
+                }
+                shared
+                    .tools
+                    .trees
+                    .put_personal_source(report.source, principal)
+                    .await?;
+            }
             return self
                 .mark_documents(name, &stale, report.is_unfinished, principal)
                 .await;
@@ -147,7 +165,7 @@ impl FolderSyncs<'_> {
         for entry in self.documents.view().present() {
             let record = &entry.record;
             let is_mirrored = record.collection == *name
-                && record.version.is_some()
+                && record.path().is_some()
                 && (!name.is_personal() || record.giver.is(principal));
             let reason = reasons.get(&record.id).copied();
             // An unfinished sync repeats what it knew at its start, and an upload may have failed since.

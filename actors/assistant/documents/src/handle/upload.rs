@@ -12,18 +12,17 @@ use troupe_protocol::media_type::essence;
 use troupe_protocol::text::{is_direction_mark, shortened};
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
-use troupe_runtime::{Deadline, blocking, boxed_future};
-use troupe_store::BlobId;
-use troupe_store::replicated::WRITE_TIMEOUT;
+use troupe_runtime::{blocking, boxed_future};
 use ulid::Ulid;
 use unicode_normalization::UnicodeNormalization;
 
 use super::DocumentsHandle;
+use super::namesakes::Namesakes;
 use crate::error::NAME_BYTES_MAX;
 use crate::error::PATH_BYTES_MAX;
 use crate::error::{DocumentError, NameFault};
 use crate::record::{
-    CHARSET, CollectionRecord, CollectionRight, DocumentRecord, PathVersion, ProcessingStage, Uploader,
+    CHARSET, CollectionRecord, CollectionRight, DocumentRecord, ProcessingStage, Replacement, Uploader,
 };
 use troupe_reading::{Kind, charset_of, encoding_named, encoding_of};
 
@@ -46,8 +45,20 @@ pub struct NewDocument {
     /// The collection that gets the document.
     pub collection: CollectionName,
     pub file: Bytes,
-    /// Whether it is the attachment of a question: then no list shows it, and it expires after a day.
-    pub is_passing: bool,
+    pub mode: UploadMode,
+}
+
+/// What an upload does about another document of its name.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum UploadMode {
+    /// It is refused, unless both have a path.
+    Add,
+    /// It becomes the next version.
+    Replace,
+    /// It belongs to a chat, and stays separate.
+    Attach,
+    /// As `Attach`, for one question: no list shows it, and it expires after a day.
+    AttachBriefly,
 }
 
 /// Adds documents and their versions, and moves them.
@@ -62,22 +73,24 @@ impl DocumentWriter<'_> {
     /// another encoding is named.
     ///
     /// # Errors
-    /// When the file type is not supported, the principal may not add to the collection, a limit or quota is reached, or
-    /// storing fails.
+    /// When the file type is not supported, the principal may not add to the collection, another document has the name, a
+    /// limit or quota is reached, or storing fails.
     #[boxed_future]
     pub async fn add(&self, new: NewDocument, principal: &Principal) -> Result<Document, DocumentError> {
         let name = file_name(&new.name)?;
         let mut media_type = media_type_of(&name, &new)?;
-        let (version, present) = match &new.path {
-            Some(path) => {
-                let (version, present) = self.next_version(path, &new.collection, principal).await?;
-                (Some(version), present)
-            }
-            None => (None, None),
+        let is_attachment = matches!(new.mode, UploadMode::Attach | UploadMode::AttachBriefly);
+        let is_confirmed = new.mode == UploadMode::Replace;
+        let path = new.path.as_deref().map(checked_path).transpose()?;
+        let namesakes = if is_attachment {
+            Namesakes::default()
+        } else {
+            let title = path.as_deref().unwrap_or(&name);
+            Namesakes::find(self.documents, title, &new.collection, principal).await?
         };
         let file = troupe_blobs::id_of(&new.file).await;
         // A sync names no encoding, so a changed file keeps that of its earlier version.
-        let earlier = present.as_ref().filter(|present| present.file != file);
+        let earlier = namesakes.latest().filter(|present| present.file != file);
         if let Some(encoding) = earlier.and_then(DocumentRecord::unguessable_encoding)
             && media_type.starts_with("text/")
             && !media_type.contains(CHARSET)
@@ -96,9 +109,10 @@ impl DocumentWriter<'_> {
             created_at: now.into(),
             file,
             stage: ProcessingStage::Reading { progress: 0.0 },
-            passing_until: new.is_passing.then(|| (now + PASSING_FOR).into()),
+            passing_until: (new.mode == UploadMode::AttachBriefly).then(|| (now + PASSING_FOR).into()),
+            is_attachment,
             conversations: Vec::new(),
-            version,
+            version: (!is_attachment).then(|| namesakes.next_version(path)),
             follows_rights: false,
             stale: None,
             failed_version: None,
@@ -106,15 +120,22 @@ impl DocumentWriter<'_> {
         if let Some(collection) = self.documents.shared.tools.trees.collection(&record.collection)? {
             self.admit(&mut record, &collection, principal)?;
         }
-        let same = match record.version {
-            Some(_) => present.filter(|present| present.file == record.file),
-            None => self.same_as(&record, principal),
+        let same = if namesakes.latest().is_none() && record.path().is_none() {
+            self.same_as(&record, principal)
+        } else {
+            namesakes.equal_to(&record, is_confirmed)
         };
         if let Some(mut same) = same
             && self.keeps(&same, record.passing_until).await?
         {
-            if record.version.is_some() && same.stale.take().is_some() {
-                let shared = &self.documents.shared;
+            let shared = &self.documents.shared;
+            if same.is_attachment && !is_attachment && same.name == record.name {
+                let adopt = |known: &mut DocumentRecord| known.is_attachment = false;
+                shared.tools.trees.change(same.id, adopt).await?;
+                shared.refresh_view()?;
+            }
+            // Only a sync knows whether the file of a path is still there.
+            if !is_attachment && same.path() == record.path() && same.stale.take().is_some() {
                 shared.tools.trees.mark_stale(&[(same.id, None)]).await?;
                 shared.refresh_view()?;
             }
@@ -137,7 +158,9 @@ impl DocumentWriter<'_> {
                 return Ok(answer_for(&renewed, false, new.file).await);
             }
         }
-        self.store(record, new.file, principal).await
+        let format = self.documents.shared.cluster.membership().format();
+        let replacement = namesakes.replace_with(&mut record, is_confirmed, format)?;
+        self.store(record, &replacement, new.file, principal).await
     }
 
     /// Gives a document another path in its collection. Its ID and versions stay. Another extension may have its file read again.
@@ -153,8 +176,10 @@ impl DocumentWriter<'_> {
     ) -> Result<Document, DocumentError> {
         let entry = self.documents.version(id, principal).await?;
         let record = &entry.record;
-        let (target, _) = self.next_version(path, &record.collection, principal).await?;
-        let name = file_name(target.path.rsplit('/').next().unwrap_or_default())?;
+        let path = checked_path(path)?;
+        let name = file_name(path.rsplit('/').next().unwrap_or_default())?;
+        let namesakes = Namesakes::find(self.documents, &path, &record.collection, principal).await?;
+        let target = namesakes.next_version(Some(path));
         let mut new_media_type = None;
         if Path::new(&name).extension() != Path::new(&record.name).extension() {
             let renamed = NewDocument {
@@ -168,7 +193,7 @@ impl DocumentWriter<'_> {
                 path: None,
                 collection: record.collection.clone(),
                 file: self.documents.file_of(&entry).await?.1,
-                is_passing: false,
+                mode: UploadMode::Add,
             };
             new_media_type = Some(media_type_of(&name, &renamed)?)
                 .filter(|new| essence(new) != essence(&record.media_type));
@@ -194,48 +219,6 @@ impl DocumentWriter<'_> {
         self.documents.get(id, principal).await
     }
 
-    /// The version that an upload to this path would be, and the present one.
-    async fn next_version(
-        self,
-        path: &str,
-        collection: &CollectionName,
-        principal: &Principal,
-    ) -> Result<(PathVersion, Option<DocumentRecord>), DocumentError> {
-        let path = checked_path(path)?;
-        let trees = &self.documents.shared.tools.trees;
-        // A node that lags would take a replaced version for the present one.
-        trees.linearize(Deadline::within(WRITE_TIMEOUT)).await?;
-        let key_in = |place: &str| BlobId::of(format!("{place}\n{path}").as_bytes()).to_string();
-        let mut keys = Vec::new();
-        if !collection.is_personal() {
-            keys.push(key_in(collection.as_str()));
-        } else if let Some(key) = principal.confined_key() {
-            keys.push(key_in(&format!("/{key}")));
-        } else {
-            for user in &principal.linked {
-                keys.push(key_in(&format!("/{}", user.identity())));
-            }
-            keys.push(key_in(&format!("/{}", principal.identity())));
-        }
-        let mut key = String::new();
-        let mut present = None;
-        for candidate in keys {
-            present = trees.present(&candidate)?;
-            key = candidate;
-            if present.is_some() {
-                break;
-            }
-        }
-        let known = present.as_ref().and_then(|present| present.version.as_ref());
-        let version = PathVersion {
-            path,
-            key,
-            number: known.map_or(1, |known| known.number + 1),
-            replaced_by: None,
-        };
-        Ok((version, present))
-    }
-
     /// The document of the principal that has the same file in the same collection.
     fn same_as(self, new: &DocumentRecord, principal: &Principal) -> Option<DocumentRecord> {
         let view = self.documents.view();
@@ -243,7 +226,7 @@ impl DocumentWriter<'_> {
             known.file == new.file
                 && !known.is_produced()
                 // A sync may replace or remove a document with a path.
-                && (known.version.is_none() || (known.name == new.name && new.passing_until.is_none()))
+                && (known.path().is_none() || (known.name == new.name && new.passing_until.is_none()))
                 && known.collection == new.collection
                 && known.giver.is(principal)
                 && essence(&known.media_type) == essence(&new.media_type)
@@ -260,7 +243,7 @@ impl DocumentWriter<'_> {
     ) -> Result<(), DocumentError> {
         let policy = self.documents.view().policy.load_full();
         new.follows_rights =
-            !collection.owner.is(principal) && (collection.has_named_rights() || new.version.is_some());
+            !collection.owner.is(principal) && (collection.has_named_rights() || new.path().is_some());
         // A restricted key could not read such a document, and must not replace those of others.
         if collection.right_of(principal, &policy) < CollectionRight::Write
             || (new.follows_rights && principal.is_restricted)
@@ -278,6 +261,7 @@ impl DocumentWriter<'_> {
     pub(crate) async fn store(
         self,
         record: DocumentRecord,
+        replacement: &Replacement,
         file: Bytes,
         principal: &Principal,
     ) -> Result<Document, DocumentError> {
@@ -287,7 +271,8 @@ impl DocumentWriter<'_> {
         let _pinned = files.blobs.pin(std::slice::from_ref(&record.file));
         files.keep_as(&record.file, file.clone()).await?;
         let admit = |new: &mut DocumentRecord, known: &CollectionRecord| self.admit(new, known, principal);
-        let stored = self.documents.shared.tools.trees.add(&record, admit).await?;
+        let trees = &self.documents.shared.tools.trees;
+        let stored = trees.add(&record, replacement, admit).await?;
         self.documents.shared.refresh_view()?;
         Ok(answer_for(&stored, false, file).await)
     }

@@ -44,7 +44,7 @@ pub(super) fn named(mut documents: Vec<(NamePrecedence, Arc<DocumentEntry>)>) ->
         let short_name = names::of_file(&record.name);
         let first = *nearest.entry(short_name.clone()).or_insert(document);
         let other = &first.1.record;
-        let has_no_paths = record.version.is_none() && other.version.is_none();
+        let has_no_paths = record.path().is_none() && other.path().is_none();
         let is_same_place =
             record.collection == other.collection && (has_no_paths || record.title() == other.title());
         if rank(first) == rank(document) && !is_same_place {

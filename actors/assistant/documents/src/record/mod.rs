@@ -16,9 +16,11 @@ use troupe_protocol::time::Timestamp;
 use troupe_reading::{Kind, is_unicode};
 use troupe_store::BlobId;
 
+use crate::error::DocumentError;
+
 pub use collection::{CollectionRecord, CollectionRight};
 pub use sync::SyncRecord;
-pub use trees::{ChangedRecord, DOCUMENTS_TREE, DocumentTrees};
+pub use trees::{ChangedRecord, DOCUMENTS_TREE, DocumentTrees, Replacement};
 
 /// The version of the text that is made of files. A higher one has stored files read again: see [`DocumentRecord::is_outdated`].
 pub const TEXT_VERSION: u32 = 5;
@@ -59,6 +61,11 @@ impl Uploader {
             && principal
                 .confined_key()
                 .is_none_or(|key| self.confined_key == Some(key))
+    }
+
+    /// Whether a name means the same private document to both. A confined key has names of its own.
+    pub fn shares_names_with(&self, principal: &Principal) -> bool {
+        principal.has_identity(&self.identity) && self.confined_key == principal.confined_key()
     }
 }
 
@@ -165,7 +172,10 @@ pub struct DocumentRecord {
     /// question, but stays until the last of them is deleted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub conversations: Vec<ConversationId>,
-    /// Present if the document has a path.
+    /// Whether a person attached the file in a chat. It neither replaces a document of its name, nor is replaced.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_attachment: bool,
+    /// Attachments have none, nor have documents without a path that were added before format 7.
     pub version: Option<PathVersion>,
     /// Whether the giver has only the collection's rights to the document, because the collection is another's. Documents that
     /// release 0.3 could have added stay open to their givers.
@@ -177,10 +187,12 @@ pub struct DocumentRecord {
     pub failed_version: Option<DocumentId>,
 }
 
-/// The place of a document among those with its path.
+/// The place of a document among those with its path, or else its name.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PathVersion {
-    pub path: String,
+    /// A sync mirrors only documents that have one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub path: Option<String>,
     /// The key of the record that lists the versions.
     pub key: String,
     /// From 1.
@@ -202,9 +214,36 @@ impl DocumentRecord {
         std::iter::once(&self.file).chain(derived).chain(early)
     }
 
+    pub fn path(&self) -> Option<&str> {
+        self.version.as_ref()?.path.as_deref()
+    }
+
+    /// Whether an upload to its address brings nothing new: neither another file, nor a path.
+    pub fn is_repeated_by(&self, new: &Self) -> bool {
+        self.file == new.file && (self.path().is_some() || new.path().is_none())
+    }
+
+    /// Whether an upload to its address replaces it without a confirmation: the upload names its path, has the same file, or is
+    /// the giver's next attempt after a file that could not be read.
+    pub fn gives_way_to(&self, new: &Self) -> bool {
+        let has_failed = matches!(self.stage, ProcessingStage::Failed { .. });
+        (self.path().is_some() && new.path().is_some())
+            || self.file == new.file
+            || (has_failed && self.giver.identity == new.giver.identity)
+    }
+
+    /// Why an upload to its address is refused.
+    pub fn refusal_of(&self, new: &Self) -> DocumentError {
+        let is_foreign = !self.collection.is_personal() && self.giver.identity != new.giver.identity;
+        DocumentError::Exists {
+            name: self.cited_name(),
+            giver: is_foreign.then(|| self.giver.name.clone()),
+        }
+    }
+
     /// The path, or else the name.
     pub fn title(&self) -> &str {
-        self.version.as_ref().map_or(&self.name, |version| &version.path)
+        self.path().unwrap_or(&self.name)
     }
 
     /// Only documents without a path can share their address.
@@ -336,7 +375,7 @@ impl DocumentRecord {
             id: self.id,
             name: self.name.clone(),
             address: self.address(),
-            path: self.version.as_ref().map(|version| version.path.clone()),
+            path: self.path().map(str::to_owned),
             version: self.version.as_ref().map_or(1, |version| version.number),
             replaced_by: self.replaced_by(),
             sha256: self.file.to_string(),

@@ -14,6 +14,7 @@ use troupe_store::{
     BlobId, RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, WriteError, retry_on_conflict,
 };
 
+pub use self::versions::Replacement;
 use super::SyncRecord;
 use super::{CollectionRecord, DocumentRecord, PathVersion, ProcessingStage};
 use crate::error::DocumentError;
@@ -51,7 +52,7 @@ pub struct DocumentTrees {
     store: Store,
     documents: ReplicatedTree<DocumentRecord>,
     collections: ReplicatedTree<CollectionRecord>,
-    /// The versions of each path, oldest first. Uploads to one path take turns by a guard on this record.
+    /// The versions of each path or name, oldest first. Uploads to one take turns by a guard on this record.
     paths: ReplicatedTree<Vec<DocumentId>>,
     syncs: ReplicatedTree<SyncRecord>,
 }
@@ -141,10 +142,11 @@ impl DocumentTrees {
     /// completes the document. Returns that, or the present version of its path if this has the same file.
     ///
     /// # Errors
-    /// When the document is not admitted, or the write fails.
+    /// When the document is not admitted, may not replace the present version, or the write fails.
     pub async fn add(
         &self,
         document: &DocumentRecord,
+        replacement: &Replacement,
         admit: impl Fn(&mut DocumentRecord, &CollectionRecord) -> Result<(), DocumentError>,
     ) -> Result<DocumentRecord, DocumentError> {
         let add = |batch: &mut RecordBatch| -> Result<DocumentRecord, DocumentError> {
@@ -158,15 +160,21 @@ impl DocumentTrees {
                     self.collections.put_into(batch, name.as_str(), &new)?;
                 }
             }
-            if let Some(version) = &mut document.version {
+            if let Some(mut version) = document.version.clone() {
                 let mut ids = self.guarded_versions(batch, &version.key)?;
-                if let Some(present) = self.present(&version.key)?
-                    && present.file == document.file
-                {
-                    return Ok(present);
+                if let Some(present) = self.present(&version.key)? {
+                    if present.is_repeated_by(&document) && replacement.unversioned.is_empty() {
+                        return Ok(present);
+                    }
+                    // Another upload may have come first.
+                    if !replacement.is_confirmed && !present.gives_way_to(&document) {
+                        return Err(present.refusal_of(&document));
+                    }
                 }
                 version.number = self.replace(batch, &mut ids, document.id, &document.file)?;
+                self.adopt(batch, &mut ids, &mut version, &replacement.unversioned)?;
                 self.paths.put_into(batch, &version.key, &ids)?;
+                document.version = Some(version);
             }
             self.documents
                 .put_into(batch, &document.id.to_string(), &document)?;
@@ -191,14 +199,15 @@ impl DocumentTrees {
                 .documents
                 .get(&id.to_string())?
                 .ok_or(DocumentError::NotFound(id))?;
-            let source = document.version.ok_or(DocumentError::NotMovable(id))?;
+            let source = document.version.filter(|version| version.path.is_some());
+            let source = source.ok_or(DocumentError::NotMovable(id))?;
             let ids = self.guarded_versions(batch, &source.key)?;
             if ids.last() != Some(&id) {
                 return Err(DocumentError::NotMovable(id));
             }
             if source.key != target.key {
                 if !self.guarded_versions(batch, &target.key)?.is_empty() {
-                    return Err(DocumentError::PathTaken(target.path.clone()));
+                    return Err(DocumentError::PathTaken(target.path.clone().unwrap_or_default()));
                 }
                 self.paths.remove_into(batch, &source.key);
                 self.paths.put_into(batch, &target.key, &ids)?;

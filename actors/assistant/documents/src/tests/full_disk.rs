@@ -29,7 +29,9 @@ async fn another_node_reads_a_document_whose_file_the_assigned_node_cannot_store
         let file = format!("note {number}");
         // A folder in the place of the file fails like a full disk.
         std::fs::create_dir_all(stores[2].blobs().path(&BlobId::of(file.as_bytes()))).unwrap();
-        let added = beds[0].add("note.txt", file.as_bytes(), None, &ada).await;
+        let added = beds[0]
+            .add(&format!("{file}.txt"), file.as_bytes(), None, &ada)
+            .await;
         assert_eq!(added.status, DocumentStatus::Ready);
         if is_here(&net.node(2), added.id) {
             break;

@@ -77,7 +77,7 @@ impl Bed {
             path: Some(path.to_owned()),
             collection: collection.parse().unwrap(),
             file: Bytes::copy_from_slice(text.as_bytes()),
-            is_passing: false,
+            mode: UploadMode::Add,
         };
         self.documents.writer().add(new, by).await
     }

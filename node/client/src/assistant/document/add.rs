@@ -1,7 +1,7 @@
 //! `troupe document add`
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     path::{Path, PathBuf},
     process::ExitCode,
 };
@@ -13,10 +13,10 @@ use troupe_protocol::document::{CollectionName, Document, DocumentStatus};
 use super::comparison::ChecksumCache;
 use super::comparison::by_path;
 use super::filter::FileFilter;
-use super::folder::{LocalFolder, composed};
+use super::folder::{LocalFile, LocalFolder, composed};
 use super::progress::ProgressNotes;
 use super::upload::{self, fails_for_all};
-use super::words::{describe, label, owner};
+use super::words::{describe, label};
 use crate::assistant::offer::{self, ModelWork};
 use crate::client::Client;
 use crate::error::CliError;
@@ -36,8 +36,8 @@ pub struct AddArgs {
     /// Return after the upload, without waiting until the files can be searched.
     #[arg(long)]
     no_wait: bool,
-    /// Replace the document of the same name. One with a path becomes an earlier version; one without is removed if it is yours.
-    #[arg(long, conflicts_with = "no_wait")]
+    /// Make each file the next version of the document that has its name. Without this, a file with other content is refused.
+    #[arg(long)]
     replace: bool,
 }
 
@@ -55,27 +55,21 @@ pub(super) async fn run(client: &Client, args: &AddArgs, output: Output) -> Resu
     };
     let mut added = Vec::<Document>::new();
     let mut failures = Failures::new();
-    // Not the names of the documents: for known bytes, the node returns the document that has them.
-    let mut names = Vec::new();
-    for (file, path) in files_of(args, &known, &mut failures, output) {
-        if path.is_some() && added.iter().any(|document| document.path == path) {
-            failures.push((file, "another of the files has the same path".to_owned()));
-            continue;
-        }
+    let files = files_of(args, &known, &mut failures, output);
+    let replace = args.replace.then(|| "true".to_owned());
+    for (file, path) in without_rivals(files, &mut failures) {
         let options = [
             ("collection", &args.collection),
             ("encoding", &args.encoding),
             ("path", &path),
+            ("replace", &replace),
         ]
         .into_iter();
         let options: Vec<_> = options
             .filter_map(|(name, value)| Some((name, value.clone()?)))
             .collect();
         match upload::add(client, &file, &options).await {
-            Ok(document) => {
-                added.push(document);
-                names.push(path.unwrap_or_else(|| name_of(&file)));
-            }
+            Ok(document) => added.push(document),
             Err(error) if (args.files.len() == 1 && !has_folders) || fails_for_all(&error) => {
                 return Err(error);
             }
@@ -85,21 +79,6 @@ pub(super) async fn run(client: &Client, args: &AddArgs, output: Output) -> Resu
     if !args.no_wait {
         for document in &mut added {
             *document = upload::read(client, document.id, output).await?;
-        }
-    }
-    for (name, former, new) in namesakes(&known, &names, &added) {
-        let id = former.id;
-        if !args.replace {
-            output.note(&format!(
-                "{name} exists already as {id}, and answers use both. To keep only the new file, repeat the command with --replace."
-            ));
-        } else if let Err(reason) = remove_former(client, former, new).await {
-            failures.push((
-                name.into(),
-                format!("the other document of this name, {id}, stays: {reason}"),
-            ));
-        } else {
-            output.note(&format!("removed the other {name} ({id})"));
         }
     }
     let is_unreadable = |document: &Document| document.status == DocumentStatus::Failed;
@@ -142,13 +121,7 @@ fn files_of(
     let mut files = Vec::new();
     for given in &args.files {
         if !given.is_dir() {
-            // With a new path, the next sync of the collection would remove the file.
-            let path = if args.replace {
-                replaced_path(given, known)
-            } else {
-                Ok(None)
-            };
-            match path {
+            match single_path(given, known, args.replace) {
                 Ok(path) => files.push((given.clone(), path)),
                 Err(reason) => failures.push((given.clone(), reason)),
             }
@@ -171,8 +144,7 @@ fn files_of(
                 continue;
             }
             if !args.replace && plan.replace.contains(&path) {
-                let reason = format!("the document {path} exists already; to replace it, add --replace");
-                failures.push((file.location, reason));
+                failures.push((file.location, exists_already(&path)));
             } else {
                 files.push((file.location, Some(path)));
             }
@@ -181,8 +153,47 @@ fn files_of(
     files
 }
 
-/// The path of the document that a single file replaces: the longest with which the file's own path ends.
-fn replaced_path(file: &Path, known: &[Document]) -> Result<Option<String>, String> {
+fn exists_already(path: &str) -> String {
+    format!("the document {path} exists already; to replace it, add --replace")
+}
+
+/// Leaves out the files that have one name and different content, because only a guess could say which is meant.
+fn without_rivals(
+    mut files: Vec<(PathBuf, Option<String>)>,
+    failures: &mut Failures,
+) -> Vec<(PathBuf, Option<String>)> {
+    let title_of = |file: &Path, path: &Option<String>| path.clone().unwrap_or_else(|| name_of(file));
+    let mut by_title: BTreeMap<String, Vec<PathBuf>> = BTreeMap::new();
+    for (file, path) in &files {
+        by_title
+            .entry(title_of(file, path))
+            .or_default()
+            .push(file.clone());
+    }
+    by_title.retain(|_, rivals| {
+        let checksums = rivals.iter().filter_map(|file| checksum_of(file));
+        rivals.len() > 1 && checksums.collect::<BTreeSet<_>>().len() > 1
+    });
+    files.retain(|(file, path)| !by_title.contains_key(&title_of(file, path)));
+    for (title, rivals) in by_title {
+        let reason = format!(
+            "another of the files would also be {title}; rename one, or add a folder that contains both"
+        );
+        failures.extend(rivals.into_iter().map(|file| (file, reason.clone())));
+    }
+    files
+}
+
+/// Nothing if the file cannot be read, which its upload reports.
+fn checksum_of(file: &Path) -> Option<String> {
+    // A pipe can be read only once.
+    let metadata = file.metadata().ok().filter(std::fs::Metadata::is_file)?;
+    LocalFile::new(file.to_owned(), &metadata).checksum().ok()
+}
+
+/// The path of the document that a single file is a version of: the longest with which the file's own path ends. Any other file
+/// gets none, or the next sync of the collection would remove it.
+fn single_path(file: &Path, known: &[Document], may_replace: bool) -> Result<Option<String>, String> {
     let absolute = std::path::absolute(file).unwrap_or_else(|_| file.to_owned());
     let own = PathBuf::from(composed(&absolute.to_string_lossy()));
     let paths = || known.iter().filter_map(|document| document.path.as_deref());
@@ -190,12 +201,22 @@ fn replaced_path(file: &Path, known: &[Document]) -> Result<Option<String>, Stri
         .filter(|path| own.ends_with(path))
         .max_by_key(|path| path.len())
     {
-        return Ok(Some(path.to_owned()));
+        let is_changed = |checksum: &String| {
+            let mut all = known.iter();
+            all.any(|document| document.path.as_deref() == Some(path) && document.sha256 != *checksum)
+        };
+        if may_replace {
+            return Ok(Some(path.to_owned()));
+        }
+        return match checksum_of(file) {
+            Some(checksum) if is_changed(&checksum) => Err(exists_already(path)),
+            checksum => Ok(checksum.map(|_| path.to_owned())),
+        };
     }
     let name = name_of(file);
     let has_namesake = known.iter().any(|document| composed(label(document)) == name);
     match paths().find(|path| Path::new(path).ends_with(&name)) {
-        Some(path) if !has_namesake => Err(format!(
+        Some(path) if may_replace && !has_namesake => Err(format!(
             "the document of this name has the path {path}; to replace it, add or sync its folder"
         )),
         _ => Ok(None),
@@ -217,37 +238,4 @@ fn read_folder(root: &Path, failures: &mut Failures, output: Output) -> LocalFol
 
 fn name_of(file: &Path) -> String {
     composed(&file.file_name().unwrap_or_default().to_string_lossy())
-}
-
-/// The earlier documents that answer beside an added one of the same name: the name, the earlier and the added document.
-pub(super) fn namesakes<'a>(
-    known: &'a [Document],
-    names: &'a [String],
-    added: &'a [Document],
-) -> Vec<(&'a String, &'a Document, &'a Document)> {
-    let by_name: BTreeMap<_, _> = names.iter().zip(added).collect();
-    let mut found = Vec::new();
-    for former in known {
-        let Some((name, new)) = by_name.get_key_value(&composed(label(former))) else {
-            continue;
-        };
-        let is_earlier_version = former.path.is_some() && former.path == new.path;
-        if !is_earlier_version && added.iter().all(|document| document.id != former.id) {
-            found.push((*name, former, *new));
-        }
-    }
-    found
-}
-
-/// A removal cannot be undone, and an equal name does not prove that another user's file is the same document.
-async fn remove_former(client: &Client, former: &Document, new: &Document) -> Result<(), String> {
-    let giver = owner(former.user.as_ref(), &former.owner);
-    if giver != owner(new.user.as_ref(), &new.owner) {
-        return Err(format!("{giver} has added it; see `troupe document remove`"));
-    }
-    if new.status != DocumentStatus::Ready {
-        return Err("the new file cannot be searched".to_owned());
-    }
-    let removed = client.delete(&["documents", &former.id.to_string()]).await;
-    removed.map(drop).map_err(|error| error.to_string())
 }

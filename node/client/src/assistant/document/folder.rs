@@ -29,7 +29,7 @@ pub(super) struct LocalFile {
 }
 
 impl LocalFile {
-    fn new(location: PathBuf, metadata: &Metadata) -> Self {
+    pub fn new(location: PathBuf, metadata: &Metadata) -> Self {
         Self {
             location,
             size_bytes: metadata.len(),

@@ -55,12 +55,3 @@ fn the_help_names_every_format() {
     }
     assert!(checked >= 20, "only {checked} formats were found");
 }
-
-#[test]
-fn namesakes_have_the_name_of_the_file_not_of_its_document() {
-    let known = [document(1, "a.txt"), document(2, "b.txt"), document(3, "b.txt")];
-    // The new a.txt has the bytes of the first b.txt.
-    let names = ["a.txt".to_owned()];
-    let found = add::namesakes(&known, &names, &known[1..2]);
-    assert_eq!(found, [(&names[0], &known[0], &known[1])]);
-}

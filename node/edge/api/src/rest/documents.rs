@@ -10,7 +10,7 @@ use axum::{
 };
 use http::{HeaderValue, StatusCode, header};
 use troupe_documents::retain_folder;
-use troupe_documents::{NewDocument, SearchRequest};
+use troupe_documents::{NewDocument, SearchRequest, UploadMode};
 use troupe_edge::body::{BodyLimits, content_length, read_body_of};
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_protocol::document::{DocumentPatch, LookupQuery};
@@ -145,7 +145,8 @@ fn check_all(caller: &Caller) -> ApiResult<()> {
 }
 
 /// Uploads a document as the request body. Troupe reads it in the background. Uploading the same file again returns the
-/// same document. Formats: PDF, Word (DOCX, DOC), Excel (XLSX, XLS), PowerPoint (PPTX, PPT), OpenDocument (ODT, ODS,
+/// same document, and another file of its name needs `replace`.
+/// Formats: PDF, Word (DOCX, DOC), Excel (XLSX, XLS), PowerPoint (PPTX, PPT), OpenDocument (ODT, ODS,
 /// ODP), RTF, HTML, Markdown, text, CSV, TSV, email (EML, MHT) and images.
 #[utoipa::path(
     post, path = "/api/v1/documents", tag = "documents", params(NewDocumentQuery),
@@ -187,6 +188,15 @@ async fn add(
         413 => too_large(&query.name, content_length(&parts.headers), limits.bytes_max),
         _ => error,
     })?;
+    let mode = match (query.attachment, query.replace) {
+        (false, false) => UploadMode::Add,
+        (false, true) => UploadMode::Replace,
+        (true, false) if query.path.is_none() => UploadMode::Attach,
+        (true, _) => {
+            let detail = "`attachment` cannot be combined with `path` or `replace`, because an attachment replaces no document";
+            return Err(ApiError::new(Code::InvalidField, detail));
+        }
+    };
     let media_type = parts.headers.get(header::CONTENT_TYPE);
     let new = NewDocument {
         name: query.name,
@@ -195,7 +205,7 @@ async fn add(
         path: query.path,
         collection: query.collection.unwrap_or_default(),
         file: file.shared(),
-        is_passing: false,
+        mode,
     };
     let mut added = state.documents.writer().add(new, &caller.principal).await?;
     owners::name_users(state, [&mut added]);

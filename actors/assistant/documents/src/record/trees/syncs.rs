@@ -1,6 +1,8 @@
 //! What syncs store: the last report of each collection, and the marks of documents that differ from their files.
 
-use troupe_protocol::document::{CollectionName, DocumentId, StaleReason};
+use troupe_protocol::access::Principal;
+use troupe_protocol::document::{CollectionName, DocumentId, StaleReason, SyncReport};
+use troupe_runtime::clock;
 use troupe_store::{RecordBatch, StoreError, WriteError};
 
 use super::DocumentTrees;
@@ -9,12 +11,63 @@ use crate::record::{CollectionRecord, SyncRecord};
 
 /// Documents whose marks change in one write.
 const MARKED_AT_ONCE_MAX: usize = 100;
+/// Begins the keys of personal collections, and no name of a collection.
+const PERSONAL_PREFIX: &str = "/";
+
+fn personal_key(principal: &Principal) -> String {
+    match principal.confined_key() {
+        Some(key) => format!("{PERSONAL_PREFIX}{key}"),
+        None => format!("{PERSONAL_PREFIX}{}", principal.identity()),
+    }
+}
 
 impl DocumentTrees {
     /// # Errors
     /// When the record cannot be read.
     pub fn sync(&self, name: &CollectionName) -> Result<Option<SyncRecord>, StoreError> {
         self.syncs.get(name.as_str())
+    }
+
+    /// The folder that the principal's personal collection mirrors. Nothing else of its reports is kept.
+    ///
+    /// # Errors
+    /// When the record cannot be read.
+    pub fn personal_source(&self, principal: &Principal) -> Result<Option<String>, StoreError> {
+        let record = self.syncs.get(&personal_key(principal))?;
+        Ok(record.map(|record| record.report.source))
+    }
+
+    /// # Errors
+    /// When the write fails.
+    pub async fn put_personal_source(&self, source: String, principal: &Principal) -> Result<(), WriteError> {
+        if self.personal_source(principal)?.as_ref() == Some(&source) {
+            return Ok(());
+        }
+        let report = SyncReport {
+            source,
+            ..SyncReport::default()
+        };
+        let record = SyncRecord::first(report, principal.identity(), clock::now());
+        let mut batch = RecordBatch::default();
+        self.syncs
+            .put_into(&mut batch, &personal_key(principal), &record)?;
+        self.write(batch).await
+    }
+
+    /// # Errors
+    /// When the write fails.
+    pub async fn erase_personal_sources(&self, identities: &[String]) -> Result<(), WriteError> {
+        let mut batch = RecordBatch::default();
+        for stored in self.syncs.scan_prefix(PERSONAL_PREFIX) {
+            let (key, record) = stored?;
+            if identities.contains(&record.reporter) {
+                self.syncs.remove_into(&mut batch, &key);
+            }
+        }
+        if batch.changes.is_empty() {
+            return Ok(());
+        }
+        self.write(batch).await
     }
 
     /// Stores the record that `next` makes of the earlier one. `admit` decides on the collection as it is at the write, and returns

@@ -6,10 +6,19 @@ use troupe_store::{BlobId, RecordBatch, StoreError, WriteError};
 
 use super::DocumentTrees;
 use crate::error::DocumentError;
-use crate::record::{DerivedFiles, DocumentRecord, ProcessingStage};
+use crate::record::{DerivedFiles, DocumentRecord, PathVersion, ProcessingStage};
 
 /// Versions of a document, with the present one. A further version removes the oldest.
 const VERSIONS_MAX: usize = 100;
+
+/// What a new document replaces.
+#[derive(Debug, Default)]
+pub struct Replacement {
+    /// Whether the person has asked for it.
+    pub is_confirmed: bool,
+    /// The documents of its name that have no versions, oldest first.
+    pub unversioned: Vec<DocumentId>,
+}
 
 impl DocumentTrees {
     /// Makes `new`, which has this file, the present one of these versions. Returns its number.
@@ -44,6 +53,32 @@ impl DocumentTrees {
         self.mark_replaced(batch, ids, new)?;
         ids.push(new);
         Ok(highest + 1)
+    }
+
+    /// Makes documents without versions the predecessors of `new`, which is the last of `ids`, as far as there is room.
+    pub(super) fn adopt(
+        &self,
+        batch: &mut RecordBatch,
+        ids: &mut Vec<DocumentId>,
+        new: &mut PathVersion,
+        unversioned: &[DocumentId],
+    ) -> Result<(), StoreError> {
+        for id in unversioned.iter().take(VERSIONS_MAX.saturating_sub(ids.len())) {
+            let key = id.to_string();
+            if let Some(mut known) = self.documents.get_versioned(&key)?
+                && known.value.version.is_none()
+            {
+                known.value.version = Some(PathVersion {
+                    replaced_by: ids.last().copied(),
+                    ..new.clone()
+                });
+                new.number += 1;
+                ids.insert(ids.len().saturating_sub(1), *id);
+                self.documents.guard_into(batch, &key, Some(known.version));
+                self.documents.put_into(batch, &key, &known.value)?;
+            }
+        }
+        Ok(())
     }
 
     /// Sets the stage of a document, unless its encoding has changed since `read`. Returns whether the document still exists.
@@ -128,8 +163,9 @@ impl DocumentTrees {
         others.extend([failed.id, earlier_id]);
         self.paths.put_into(batch, &version.key, &others)?;
 
-        if let Some(version) = &mut earlier.value.version {
-            version.replaced_by = None;
+        if let Some(restored) = &mut earlier.value.version {
+            restored.replaced_by = None;
+            restored.path.clone_from(&version.path);
         }
         earlier.value.stale = Some(StaleReason::EarlierVersion);
         earlier.value.failed_version = Some(failed.id);

@@ -48,8 +48,8 @@ pub struct SyncArgs {
     /// Show what would be added, replaced and removed, and change nothing.
     #[arg(long)]
     dry_run: bool,
-    /// Confirm removals: of more than half of the documents with a path, and in subfolders that are empty.
-    /// With --watch, this holds for the first sync only.
+    /// Confirm another folder than the last time, and removals: of more than half of the documents with a path, and in
+    /// subfolders that are empty. With --watch, this holds for the first sync only.
     #[arg(long, short)]
     yes: bool,
     /// Leave out what matches, as in .gitignore, and remove its documents; can be repeated.
@@ -100,6 +100,12 @@ pub(super) async fn run(client: &Client, args: &SyncArgs, output: Output) -> Res
             Err(error)
         }
     }
+}
+
+/// One folder has several paths, through links and `..`.
+fn is_same_folder(one: &str, other: &str) -> bool {
+    let resolved = |path: &str| std::fs::canonicalize(path).ok();
+    one == other || resolved(one).is_some_and(|one| Some(one) == resolved(other))
 }
 
 struct FolderMirror<'a> {
@@ -199,20 +205,11 @@ impl FolderMirror<'_> {
         self.is_source = target
             .report
             .as_ref()
-            .is_some_and(|last| last.source == self.report.source);
+            .is_some_and(|last| is_same_folder(&last.source, &self.report.source));
         self.report.awaits_confirmation = target
             .report
             .as_ref()
             .is_some_and(|last| last.awaits_confirmation);
-        if let Some(last) = &target.report
-            && !self.is_source
-            && self.is_first
-        {
-            self.output.note(&format!(
-                "warning: {} was last synced from another folder, {}",
-                self.args.collection, last.source
-            ));
-        }
         self.follow_patterns(&target)?;
         let folder = match self.folder.clone() {
             Some(folder) => folder,

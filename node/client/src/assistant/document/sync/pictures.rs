@@ -96,6 +96,7 @@ mod tests {
         };
         let find = |models: PictureModels, pictures_without_text: Vec<String>| {
             let target = SyncTarget {
+                personal_source: None,
                 is_new: false,
                 takes_reports: true,
                 report: None,

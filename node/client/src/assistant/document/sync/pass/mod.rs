@@ -14,7 +14,7 @@ use troupe_protocol::{error::Code, text::counted};
 use super::marks::DifferingDocuments;
 use super::outcome::SyncOutcome;
 use super::pictures::PicturesWithoutText;
-use super::{FolderMirror, failed_versions};
+use super::{FolderMirror, failed_versions, is_same_folder};
 use crate::assistant::document::comparison::{ChecksumCache, beyond_limits, by_path};
 use crate::assistant::document::folder::{EMPTY_FOLDER, LocalFile, LocalFolder, UNSUPPORTED, composed};
 use crate::assistant::document::list;
@@ -97,13 +97,14 @@ impl<'a> SyncPass<'a> {
             pass.warn_of_namesakes(&listed);
         }
         if let Err(refusal) = pass.hold_unconfirmed_removals() {
-            if !target.takes_reports {
+            if !target.takes_reports && pass.other_source(target).is_none() {
                 pass.mark_missing_files().await;
             }
             return Err(refusal);
         }
         pass.skip_known_pictures();
         pass.keep_failed_versions();
+        pass.refuse_other_folder(target)?;
         for (path, reason) in beyond_limits(&pass.outcome.plan, folder, target) {
             if folder.files[&path].size_bytes > target.file_bytes_max && !pass.documents.contains_key(&path) {
                 pass.outcome.unreadable.insert(path.clone());
@@ -138,8 +139,12 @@ impl<'a> SyncPass<'a> {
             .keys()
             .filter_map(|path| path.rsplit('/').next())
             .collect();
-        for Document { name, id, path, .. } in listed {
-            if path.is_none() && names.contains(composed(name).as_str()) {
+        for Document { name, id, .. } in listed.iter().filter(|document| document.path.is_none()) {
+            let name = composed(name);
+            // The node decides on an upload to the same address.
+            let plan = &self.outcome.plan;
+            let is_uploaded = plan.add.contains(&name) || plan.replace.contains(&name);
+            if names.contains(name.as_str()) && !is_uploaded {
                 self.mirror.output.note(&format!(
                     "warning: {name} also exists without a path, and answers use both; to remove it, run `troupe document remove {id}`"
                 ));
@@ -176,7 +181,7 @@ impl<'a> SyncPass<'a> {
         (checksum == failed.sha256).then(|| failed.clone())
     }
 
-    /// The personal collection does not know its folder. One without any known file is taken for a wrong folder.
+    /// The personal collection may not know its folder yet. One without any known file is taken for a wrong folder.
     async fn mark_missing_files(&self) {
         let plan = &self.outcome.plan;
         if plan.unchanged.len() + plan.moves.len() + plan.replace.len() > 0 {
@@ -187,6 +192,49 @@ impl<'a> SyncPass<'a> {
             // The person must see the refusal, also from a node that takes no marks.
             let _ = self.mirror.send(&report).await;
         }
+    }
+
+    /// The folder of the last sync, if that is another one.
+    fn other_source<'t>(&self, target: &'t SyncTarget) -> Option<&'t str> {
+        let reported = target.report.as_ref().map(|last| last.source.as_str());
+        let source = reported.or(target.personal_source.as_deref());
+        source.filter(|source| !is_same_folder(source, &self.mirror.report.source))
+    }
+
+    /// The files of a wrong folder must neither reach the readers of the collection, nor displace its documents.
+    fn refuse_other_folder(&self, target: &SyncTarget) -> Result<(), CliError> {
+        let args = self.mirror.args;
+        if args.yes && self.mirror.is_first {
+            return Ok(());
+        }
+        let plan = &self.outcome.plan;
+        let fits = |path: &&String| self.folder.files[*path].size_bytes <= target.file_bytes_max;
+        let added = plan.add.iter().filter(fits).count();
+        let removed = plan.remove.len() + plan.kept.len();
+        let displaces = plan.replace.len() + removed > 0;
+        let differs = displaces || added + plan.moves.len() > 0;
+        let origin = match self.other_source(target) {
+            // An erasure has removed the path.
+            Some("") if differs => "was last synced from another folder".to_owned(),
+            Some(source) if differs => format!("was last synced from another folder, {source}"),
+            None if displaces && target.takes_reports && target.report.is_none() => {
+                "has documents that no sync has added".to_owned()
+            }
+            _ => return Ok(()),
+        };
+        let reason = format!(
+            "{} {origin}; this sync would add {added}, replace {}, move {} and remove {removed}. If {} is the right folder, run the \
+             command again with --yes; --dry-run lists the changes",
+            args.collection,
+            plan.replace.len(),
+            plan.moves.len(),
+            args.folder.display()
+        );
+        if args.dry_run {
+            self.mirror.output.note(&format!("warning: {reason}"));
+            return Ok(());
+        }
+        Err(CliError::Failed(reason))
     }
 
     fn hold_unconfirmed_removals(&mut self) -> Result<(), CliError> {
