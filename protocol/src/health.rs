@@ -6,10 +6,11 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::crash_series::CrashSeries;
+use crate::error::Code;
 use crate::mcp::Era;
 use crate::server_name::ServerName;
 use crate::time::Timestamp;
-use crate::upstream::StartProgress;
+use crate::upstream::{StartProgress, StartStep};
 
 /// Status of a server, worst first.
 #[derive(
@@ -122,6 +123,21 @@ impl HealthReport {
         let keeps_rejecting =
             self.status == HealthStatus::Degraded && self.failures_in_a_row >= FAILURES_TO_OFFLINE;
         self.status == HealthStatus::Offline || keeps_rejecting
+    }
+
+    /// Whether the last health check has failed. A server that asks for a login or an account has not failed.
+    pub fn has_failed(&self) -> bool {
+        let is_failure = self.status == HealthStatus::Offline
+            || (self.status == HealthStatus::Degraded && self.failures_in_a_row > 0);
+        let logins = [Code::UpstreamNeedsLogin, Code::AccountNeeded];
+        let is_error = |code: &Code| self.last_error_code == Some(code.to_string());
+        is_failure && !logins.iter().any(is_error)
+    }
+
+    /// Whether the server's packages are being installed, or wait for that.
+    pub fn is_installing(&self) -> bool {
+        let step = self.starting.as_ref().map(|progress| progress.step);
+        step.is_some_and(|step| step != StartStep::Starting)
     }
 }
 

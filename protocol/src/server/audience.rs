@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::grpc::GrpcDescriptors;
 use super::manifest::{Argument, Input, KeyValueInput, ServerJson};
-use super::manifest::{META_IMPORTED_PACKAGE, META_IMPORTED_VALUES};
+use super::manifest::{META_IMPORTED_FILE, META_IMPORTED_PACKAGE, META_IMPORTED_VALUES};
 use super::operation::{OpenApiDocument, Transport};
 use crate::access::{Principal, Role, TemplatePart};
 use crate::sandbox::NODE_REMEDIES;
@@ -119,7 +119,7 @@ impl Audience {
         if self == Self::Others && has_values {
             hide_values(Arc::make_mut(&mut shown));
         }
-        for key in [META_IMPORTED_VALUES, META_IMPORTED_PACKAGE] {
+        for key in [META_IMPORTED_FILE, META_IMPORTED_VALUES, META_IMPORTED_PACKAGE] {
             if self == Self::Others && manifest.meta.contains_key(key) {
                 Arc::make_mut(&mut shown).meta.remove(key);
             }

@@ -24,6 +24,8 @@ pub const META_ADVERTISED_TOOLS: &str = "troupe.registry/advertised-tools";
 pub const META_IMPORTED: &str = "troupe.registry/imported";
 /// Key in `_meta` with the names of the variables and headers that the last import has set. Only administrators see it.
 pub const META_IMPORTED_VALUES: &str = "troupe.registry/imported-values";
+/// Key in `_meta` with a digest of the path or URL of the imported file. Only administrators see it.
+pub const META_IMPORTED_FILE: &str = "troupe.registry/imported-file";
 /// Key in `_meta` with the package as an imported file names it, once an upgrade has replaced it. Only administrators see it.
 pub const META_IMPORTED_PACKAGE: &str = "troupe.registry/imported-package";
 

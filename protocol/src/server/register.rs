@@ -231,6 +231,16 @@ pub struct ServerPatch {
     pub replicas: Option<u32>,
 }
 
+impl ServerPatch {
+    /// Whether the patch sets the command, its arguments, or the URL of the server or service.
+    pub fn names_command_or_url(&self) -> bool {
+        let base_url = self.openapi.as_ref().and_then(|source| source.base_url.as_ref());
+        let grpc_url = self.grpc.as_ref().and_then(|source| source.url.as_ref());
+        let has_url = self.url.is_some() || base_url.is_some() || grpc_url.is_some();
+        has_url || self.command.is_some() || self.args.is_some()
+    }
+}
+
 /// Format of an import.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
@@ -260,8 +270,11 @@ pub struct ImportSource {
     /// Return the report without changing anything.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub dry_run: bool,
-    /// Names of manually registered servers that may be replaced by entries of the file. Other manually registered
-    /// servers stay as they are.
+    /// Absolute path or URL of the file, or another name that stands for it alone. A later import with the same value
+    /// updates the servers of this one. Default: the import changes only the servers in `replace`.
+    pub file: Option<String>,
+    /// Names of servers that entries of the file may replace, although they were added manually or imported from another
+    /// file. Without this, such an entry is rejected.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replace: Vec<ServerName>,
     /// Absolute path of the project's folder on the node's machine, to which relative paths in the file refer.
@@ -350,6 +363,9 @@ pub struct RejectedImport {
     pub name: String,
     /// Reason for the rejection.
     pub reason: String,
+    /// The server that the entry would replace. To allow that, name it in `replace`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub would_replace: Option<ServerName>,
 }
 
 /// A note on a changed or omitted part of an imported entry.

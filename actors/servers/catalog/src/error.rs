@@ -6,6 +6,8 @@ use troupe_protocol::server::ServerName;
 use troupe_registry::RegistryError;
 use troupe_store::{StoreError, WriteError};
 
+use crate::checked_change::TakeBackOutcome;
+
 #[derive(Debug, thiserror::Error)]
 pub enum CatalogError {
     #[error("catalogue {0} does not exist; see `troupe catalog list`")]
@@ -21,6 +23,20 @@ pub enum CatalogError {
     Invalid(String),
     #[error("server {0} is being installed or upgraded; retry later")]
     Busy(ServerName),
+    #[error("server {server} did not start, so {outcome}. The failure was: {reason}")]
+    TakenBack {
+        server: ServerName,
+        outcome: TakeBackOutcome,
+        reason: String,
+    },
+    #[error(
+        "server {server} did not start, and the change could not be taken back: {cause}. The failure was: {reason}"
+    )]
+    NotTakenBack {
+        server: ServerName,
+        cause: Box<RegistryError>,
+        reason: String,
+    },
     /// A test has failed after the sandbox refused something.
     #[error("{error}")]
     Refused {
@@ -62,6 +78,8 @@ impl Coded for CatalogError {
             Self::EntryNotFound(_) | Self::Ambiguous(_) => Code::CatalogEntryNotFound,
             Self::Invalid(_) => Code::InvalidField,
             Self::Busy(_) => Code::WriteConflict,
+            Self::TakenBack { .. } => Code::ChangeTakenBack,
+            Self::NotTakenBack { cause, .. } => cause.code(),
             Self::Refused { error, .. } => error.code(),
             Self::Registry(error) => error.code(),
             Self::Store(error) => error.code(),

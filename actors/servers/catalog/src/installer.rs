@@ -29,6 +29,8 @@ pub struct InstalledServer {
     pub name: ServerName,
     /// The folder on this node in which it keeps its data without the sandbox.
     pub data_folder: Option<PathBuf>,
+    /// The identities of those who have requested the entry.
+    pub requesters: Vec<String>,
 }
 
 /// The right to install a server of this name. Its end removes the files of a server that was not saved.
@@ -237,7 +239,7 @@ impl CatalogInstaller {
             return Err(error);
         }
         self.catalogs.parts.registry.install(installation).await?;
-        if let Err(error) = self
+        let decided = self
             .catalogs
             .requests
             .decide(
@@ -245,11 +247,16 @@ impl CatalogInstaller {
                 Some(found.entry.catalog.as_str()),
                 InstallRequestState::Approved,
             )
-            .await
-        {
+            .await;
+        let requesters = decided.unwrap_or_else(|error| {
             tracing::warn!(server = %name, %error, "cannot mark the requests for an installed server as approved");
-        }
-        Ok(InstalledServer { name, data_folder })
+            Vec::new()
+        });
+        Ok(InstalledServer {
+            name,
+            data_folder,
+            requesters,
+        })
     }
 
     async fn test_new(&self, installation: &Installation) -> Result<(), CatalogError> {

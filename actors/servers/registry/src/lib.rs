@@ -73,10 +73,11 @@ pub use process::changed as changed_sandbox;
 pub use record::version::{compare_versions, is_downgrade};
 pub use secrets::SecretSealer;
 pub use setup::RegistryDraft;
+pub use shell::take_back::{FormerServer, TakenBack, WayBack};
 pub use shell::{RegistryActor, child};
 pub use soft_deleted::{DeletionReason, SoftDeleted, SoftDeletedTree};
 pub use state::Installation;
-pub use storage::TREES;
+pub use storage::{TREES, stored_servers};
 pub use view::RegistryView;
 pub use virtual_servers::{VirtualServer, VirtualServerError, VirtualServersHandle};
 

@@ -19,6 +19,7 @@ use crate::data_path::{CommandFiles, DataPaths};
 use crate::error::RegistryError;
 use crate::import::ImportContext;
 use crate::secrets::SecretSealer;
+use crate::shell::take_back::{FormerServer, TakenBack, WayBack};
 use crate::soft_deleted::{SoftDeleted, SoftDeletedTree};
 use crate::state::Installation;
 use crate::view::RegistryView;
@@ -66,6 +67,11 @@ pub enum RegistryMessage {
         installation: Box<Installation>,
         reply: RegistryReply<Arc<ServerEntry>>,
     },
+    /// Give a server its former command or URL.
+    TakeBack {
+        way_back: Box<WayBack>,
+        reply: RegistryReply<TakenBack>,
+    },
     /// Request a restart of a server.
     Restart {
         name: ServerName,
@@ -100,7 +106,7 @@ pub enum RegistryMessage {
         reply: RegistryReply<()>,
     },
     Import {
-        source: ImportSource,
+        source: Box<ImportSource>,
         context: ImportContext,
         owner: String,
         /// Where the report goes.
@@ -314,6 +320,27 @@ impl RegistryHandle {
         .await
     }
 
+    /// A server with the secrets and the document that a change may delete. Blocks, because it reads the store.
+    ///
+    /// # Errors
+    /// When its document cannot be read.
+    pub fn former_server(&self, entry: Arc<ServerEntry>) -> Result<FormerServer, RegistryError> {
+        FormerServer::read(entry, &self.store, &*self.sealer)
+    }
+
+    /// Gives a server the command or URL that it had before a change.
+    ///
+    /// # Errors
+    /// When the server was changed again, or the change cannot be stored.
+    pub async fn take_back(&self, way_back: WayBack) -> Result<TakenBack, RegistryError> {
+        let way_back = Box::new(way_back);
+        self.ask(
+            |reply| RegistryMessage::TakeBack { way_back, reply },
+            CHANGE_TIMEOUT,
+        )
+        .await
+    }
+
     /// Requests a restart: every node replaces its connections to the server, and its process is restarted.
     ///
     /// # Errors
@@ -370,7 +397,7 @@ impl RegistryHandle {
         let owner = by.name.clone();
         self.ask(
             |reply| RegistryMessage::Import {
-                source,
+                source: Box::new(source),
                 context,
                 owner,
                 reply,

@@ -2,6 +2,7 @@
 
 mod importing;
 mod registration;
+pub(crate) mod take_back;
 
 use std::sync::Arc;
 
@@ -32,7 +33,7 @@ use crate::secrets::SecretSealer;
 use crate::state::{RegistryChange, RegistryState, migration};
 use crate::storage::{ChangePart, RegistryStorage, StoredChanges};
 use crate::view::RegistryView;
-use crate::{Installation, package_change, server_data};
+use crate::{Installation, package_change, server_data, virtual_servers};
 
 /// The registry at `node/registry`: how to start it, and its handle.
 ///
@@ -99,6 +100,7 @@ impl Actor for RegistryActor {
             RegistryMessage::Register { new, owner, reply } => reply.send(self.register(*new, owner).await),
             RegistryMessage::Install { installation, reply } => reply.send(self.install(&installation).await),
             RegistryMessage::Update { name, patch, reply } => reply.send(self.update(&name, *patch).await),
+            RegistryMessage::TakeBack { way_back, reply } => reply.send(self.take_back(&way_back).await),
             RegistryMessage::Restart { name, reply } => reply.send(self.restart(&name).await),
             RegistryMessage::Migrate {
                 name,
@@ -123,7 +125,7 @@ impl Actor for RegistryActor {
                 context,
                 owner,
                 reply,
-            } => reply.send(self.import(source, context, &owner).await),
+            } => reply.send(self.import(*source, context, &owner).await),
             RegistryMessage::CatchUp => {
                 self.refresh().await?;
             }
@@ -416,6 +418,8 @@ impl RegistryActor {
             .folders()
             .map_err(|error| RegistryError::store(&error))?;
         self.state.taken_folders.extend(folders);
+        let virtual_names = virtual_servers::names(&self.storage.aside.store);
+        self.state.virtual_names = virtual_names.map_err(|error| RegistryError::store(&error))?;
         Ok(())
     }
 

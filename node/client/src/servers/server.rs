@@ -47,6 +47,9 @@ const TEST_TIMEOUT: Duration = Duration::from_secs(3_660);
 #[derive(Debug, Subcommand)]
 pub enum ServerCommand {
     /// Add a server: an MCP server (command or URL), an OpenAPI document or a gRPC service.
+    ///
+    /// The command fails if the server does not start. The server stays, so that you can read its log and correct it. A
+    /// server that needs a login is no failure.
     Add(AddArgs),
     /// List servers.
     #[command(alias = "ls")]
@@ -61,6 +64,9 @@ pub enum ServerCommand {
     /// For a registered server, only the name is needed. For a new server, use the options of `troupe server add`.
     Test(AddArgs),
     /// Change a server. Options that you leave out keep their values.
+    ///
+    /// The command fails if it stops a working server. After a new command or URL, the server then gets the former one back,
+    /// with its variables or headers. Any other change stays.
     Set(Box<set::SetArgs>),
     /// Rename a server.
     ///
@@ -96,7 +102,7 @@ pub enum ServerCommand {
         /// Name of the server.
         name: String,
     },
-    /// Enable a server, and wait until it is online.
+    /// Enable a server, and wait until it is online. The command fails if the server does not start.
     Enable {
         /// Name of the server.
         name: String,
@@ -121,9 +127,12 @@ pub enum ServerCommand {
     /// comes from a registry's list. The command prints what to do. If the node is on this machine, relative paths
     /// refer to the file's project.
     ///
-    /// Importing again updates the servers whose entries have changed, matched by name. Your timeouts, labels and
-    /// secrets stay. Variables and headers that you have added stay too, unless the entry names another program or
-    /// host. The command fails if none of the file's entries is registered afterwards.
+    /// Importing the same file again updates the servers whose entries have changed, matched by name. Your timeouts, labels
+    /// and secrets stay. Variables and headers that you have added stay too, unless the entry names another program or
+    /// host. An entry that would change any other server is rejected, unless --replace names it.
+    ///
+    /// The command fails if an entry is rejected, if an imported server does not start, or if the file has no server. The
+    /// other entries are imported.
     Import(import::ImportArgs),
 }
 
@@ -155,8 +164,10 @@ pub struct AddArgs {
     #[arg(long, value_name = "DIR")]
     cwd: Option<String>,
     /// Add the server without starting it or connecting to it. To start it later, use `troupe server enable`.
-    #[arg(long, conflicts_with = "require_online")]
+    #[arg(long)]
     disabled: bool,
+    #[command(flatten)]
+    share: crate::access::ShareArgs,
     #[command(flatten)]
     wait: WaitArgs,
     #[command(flatten)]
@@ -451,6 +462,7 @@ async fn add(
 ) -> Result<ExitCode, CliError> {
     let name = args.name.clone();
     let wait = args.wait;
+    let share = args.share.check(client).await?;
     let server = args.into_server(client, readers, output).await?;
     let detail = client.post(&["servers"], &server).await?;
     let proposal = detail["proposed_permissions"].clone();
@@ -463,22 +475,25 @@ async fn add(
     unknown_names::warn_of_tools(client, &name, tools, output).await;
     note_consequences(client, std::slice::from_ref(&name), installed::notes, output).await;
     installed::note_proposal(&name, &proposal, output);
-    crate::access::note_closed(client, vec![name], output).await;
+    if matches!(ended, Ok(code) if code != ExitCode::SUCCESS) {
+        output.note(&format!(
+            "{name} stays registered; correct it with `troupe server set {name}`, or run `troupe server remove {name}`"
+        ));
+    }
+    share.apply(client, vec![name], output).await?;
     ended
 }
 
-/// Says what new servers can reach, which node they cannot leave, and what needs a decision: each note once, with its servers. Returns
-/// whether one is a process without the sandbox.
+/// Says what new servers can reach, which node they cannot leave, and what needs a decision: each note once, with its servers.
 pub(super) async fn note_consequences(
     client: &Client,
     names: &[String],
     notes_of: fn(&Value) -> Vec<String>,
     output: Output,
-) -> bool {
+) {
     // An import may have thousands of servers.
     const SERVERS_MAX: usize = 100;
     let mut servers_by_note: BTreeMap<String, Vec<&String>> = BTreeMap::new();
-    let mut has_unconfined = false;
     let status = client.get(&["status"], &[]).await.unwrap_or_default();
     for name in names.iter().take(SERVERS_MAX) {
         let detail = client.get(&["servers", name], &[]).await.unwrap_or_default();
@@ -492,7 +507,6 @@ pub(super) async fn note_consequences(
         if needs_choice {
             notes.extend(detail["sharing_note"].as_str().map(str::to_owned));
         }
-        has_unconfined |= detail["transport"] == "stdio" && detail["operation"]["sandbox"].is_null();
         for note in notes {
             servers_by_note.entry(note).or_default().push(name);
         }
@@ -504,7 +518,6 @@ pub(super) async fn note_consequences(
         output.note(&format!("{}: {note}", crate::access::listed(&servers)));
     }
     crate::tool_count::note_many_tools(client, output).await;
-    has_unconfined
 }
 
 fn describe_probed(detail: &ServerDetail) -> String {

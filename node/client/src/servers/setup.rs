@@ -78,7 +78,8 @@ pub struct ApplyArgs {
     digest: Option<String>,
     /// Remove the objects of this source that the files no longer have.
     ///
-    /// Removing a user removes the user's keys. An empty file is refused.
+    /// Removing a user removes the user's keys. An empty file is refused, and so are files that share no object with the
+    /// earlier ones, unless their table [former] has their own source in `sources`.
     #[arg(long)]
     prune: bool,
     /// Give a server or user of the files what its removal within the last seven days has taken; can be repeated.
@@ -183,7 +184,7 @@ pub(super) async fn rename_server(
         .await
         .is_ok_and(|detail| detail["enabled"] == true)
     {
-        start::note_not_online(client, [new.to_owned()].iter(), RESTART_TIMEOUT, output).await;
+        start::wait_for_servers(client, [new.to_owned()].iter(), RESTART_TIMEOUT, output).await;
     }
     Ok(ExitCode::SUCCESS)
 }

@@ -99,7 +99,8 @@ async fn limit_time(State(state): State<ApiState>, request: Request, next: Next)
             || route == rest::personal_data::ERASURE_PATH
             || route.starts_with(MEMBERS_PATH)
     };
-    if route.is_some_and(|route| is_unbounded(route.as_str())) {
+    if route.is_some_and(|route| is_unbounded(route.as_str())) || rest::servers::may_wait_for_start(&request)
+    {
         return next.run(request).await;
     }
     let limit = state.config.edge.request_timeout_ms.millis();

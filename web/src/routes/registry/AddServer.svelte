@@ -1,6 +1,7 @@
 <script lang="ts">
   import FlaskConical from "@lucide/svelte/icons/flask-conical";
   import { push } from "svelte-spa-router";
+  import { shareServers } from "$lib/access/share";
   import { refersToAccount, valuesAfter } from "$lib/accounts/entry";
   import { textOf } from "$lib/file-text";
   import { splitCommand, suggestName } from "$lib/import/command";
@@ -20,6 +21,7 @@
   import PairFields from "./PairFields.svelte";
   import PlacementFields from "./placement/PlacementFields.svelte";
   import ProcessFields from "./ProcessFields.svelte";
+  import ShareField from "./ShareField.svelte";
   import TestResult from "./TestResult.svelte";
 
   let { onclose, onadded }: { onclose: () => void; onadded: () => void } = $props();
@@ -50,6 +52,7 @@
   let process = $state(processFormOf());
   let placement = $state(placementFormOf());
   let accounts = $state<Accounts>("shared");
+  let sharedWith = $state<string[]>([]);
 
   /** Increases with each change of the form: the test of older values shows no result. */
   let revision = 0;
@@ -126,6 +129,7 @@
       if (way === "file") await importAll();
       else {
         const added = await registry.add(entry());
+        await shareServers([added.name], sharedWith);
         toasts.ok(`${added.name} added`);
         onadded();
         onclose();
@@ -141,6 +145,18 @@
   async function importAll() {
     preview = null;
     imported = await registry.importFrom(content, process.isSandboxed);
+    await shareServers(imported.names, sharedWith);
+    onadded();
+  }
+
+  /** The report keeps the servers that the import has added before, and the values that they still need. */
+  async function replace(server: string) {
+    const earlier = imported;
+    const later = await registry.importFrom(content, process.isSandboxed, false, [server]);
+    await shareServers(later.names, sharedWith);
+    const names = [...new Set([...(earlier?.names ?? []), ...later.names])];
+    const updated_names = [...(earlier?.updated_names ?? []), ...(later.updated_names ?? [])];
+    imported = { ...later, names, updated_names, skipped_names: later.skipped_names?.filter((name) => !names.includes(name)) };
     onadded();
   }
 
@@ -257,6 +273,8 @@
       </div>
     {/if}
 
+    <ShareField bind:callers={sharedWith} />
+
     {#if error}<Problem {error} />{/if}
     {#if report}<TestResult {report} />{/if}
     {#if report?.proposed_permissions}
@@ -269,7 +287,7 @@
     {/if}
     {#if preview}<ImportResult report={preview} isPreview />{/if}
   </form>
-  {#if imported}<ImportResult report={imported} {onadded} />{/if}
+  {#if imported}<ImportResult report={imported} {onadded} onreplace={replace} />{/if}
   {#snippet footer()}
     <button type="button" class="btn mr-auto" disabled={!complete || busy} onclick={test}>
       <FlaskConical class={["size-4", testing && "animate-breathe"]} aria-hidden="true" />{testing ? "Checking …" : way === "file" ? "Check file" : "Test connection"}

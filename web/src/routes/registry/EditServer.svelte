@@ -125,7 +125,7 @@
       answer_within_ms: answerWithin ?? 0,
       tool_answer_within_ms: changeOfToolTimes(server.operation.tool_answer_within_ms, toolAnswerTimes),
     };
-    await registry.change(name, change);
+    await registry.changeChecked(name, change);
     toasts.ok(`${server.name} saved`);
     onsaved();
     onclose();

@@ -8,7 +8,7 @@
   import type { ImportReport } from "$lib/types";
   import Problem from "../../components/Problem.svelte";
 
-  let { report, isPreview = false, onadded }: { report: ImportReport; isPreview?: boolean; onadded?: () => void } = $props();
+  let { report, isPreview = false, onadded, onreplace }: { report: ImportReport; isPreview?: boolean; onadded?: () => void; onreplace?: (server: string) => Promise<void> } = $props();
 
   const id = $props.id();
   const values = new SvelteMap<string, string>();
@@ -32,6 +32,21 @@
     { label: "Unchanged", names: report.skipped_names ?? [] },
     { label: "Disabled", names: disabled },
   ]);
+
+  let replaceError = $state<Error | null>(null);
+
+  async function replace(server: string) {
+    saving = true;
+    replaceError = null;
+    try {
+      await onreplace?.(server);
+      saved = false;
+    } catch (reason) {
+      replaceError = reason as Error;
+    } finally {
+      saving = false;
+    }
+  }
 
   async function save(event: SubmitEvent) {
     event.preventDefault();
@@ -61,10 +76,21 @@
   {/each}
   {#if report.rejected.length > 0 || report.notes.length > 0}
     <ul class="list-disc pl-5">
-      {#each report.rejected as rejected (rejected.index)}<li class="text-bad break-words">{rejected.name || `entry ${rejected.index}`}: {rejected.reason}</li>{/each}
+      {#each report.rejected as rejected (rejected.index)}
+        {@const server = rejected.would_replace}
+        <li class="text-bad break-words">
+          {rejected.name || `entry ${rejected.index}`}: {rejected.reason}{server ? "." : ""}
+          {#if server && onreplace}
+            <button type="button" class="btn ml-1" disabled={saving} onclick={() => replace(server)}>Replace {server}</button>
+          {:else if server}
+            After the import, you can choose to replace the server.
+          {/if}
+        </li>
+      {/each}
       {#each serversByNote as [note, servers] (note)}<li class="text-muted break-words">{servers.join(", ")}: {note}</li>{/each}
     </ul>
   {/if}
+  {#if replaceError}<Problem error={replaceError} />{/if}
   {#if missing.length > 0 && isPreview}
     <p>These servers need values that the file does not contain: {waiting.join(", ")}. You can enter the values after the import.</p>
   {:else if missing.length > 0 && !saved}

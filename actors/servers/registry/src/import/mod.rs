@@ -97,7 +97,9 @@ pub(crate) struct ParsedImport {
     pub rejected: Vec<RejectedImport>,
     /// Entries that connect a client to Troupe: index and name.
     pub own: Vec<(usize, String)>,
-    /// Servers that were registered by hand and may be replaced.
+    /// The digest of the file's path or URL.
+    pub file: Option<String>,
+    /// Servers that may be replaced, although they are not from this file.
     pub replace: Vec<ServerName>,
     /// The values of the commands, by the index of their entry.
     pub entered: BTreeMap<usize, EnteredValues>,
@@ -111,6 +113,7 @@ impl ParsedImport {
             index: as_u32(index),
             name: name.into(),
             reason: reason.into(),
+            would_replace: None,
         });
     }
 
@@ -144,6 +147,7 @@ pub(crate) fn read(source: &ImportSource, context: &ImportContext) -> Result<Par
             }
         }
     }?;
+    read.file = source.file.as_deref().and_then(reimport::file_digest);
     read.replace.clone_from(&source.replace);
     let entries = read.items.len() + read.rejected.len();
     if entries > ENTRIES_MAX {

@@ -1,14 +1,18 @@
 //! Compares a server with its entry in a client's file that is imported again. Pure.
 //!
 //! An import marks the manifest of a server, and records the names of the variables and headers of the entry. The next import
-//! uses the names to tell values that were removed from the file from values that an administrator has added in Troupe.
+//! uses the names to tell values that were removed from the file from values that an administrator has added in Troupe. The mark also
+//! names the file, because the files of different projects use the same names for their servers.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::json;
+use sha2::{Digest, Sha256};
 use troupe_outbound::runner::PackageRunner;
 use troupe_protocol::access::SecretTemplate;
-use troupe_protocol::server::manifest::{META_IMPORTED, META_IMPORTED_PACKAGE, META_IMPORTED_VALUES};
+use troupe_protocol::server::manifest::{
+    META_IMPORTED, META_IMPORTED_FILE, META_IMPORTED_PACKAGE, META_IMPORTED_VALUES,
+};
 use troupe_protocol::server::{Operation, RawJson, ServerJson, Transport};
 use url::Url;
 
@@ -16,10 +20,46 @@ use super::super::draft::{DraftTransport, DraftValue, LOCAL_NAMESPACE};
 use super::super::record::ServerRecord;
 use crate::recipe::RecipeNeeds;
 
-/// Whether a server came from the file of a client, which then may change the server.
-pub(super) fn is_imported(record: &ServerRecord) -> bool {
-    let mut versions = record.versions.iter();
-    versions.any(|version| version.manifest.meta.contains_key(META_IMPORTED))
+/// Where a registered server is from, as an import sees it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum ServerSource {
+    SameFile,
+    OtherFile,
+    /// Its import or the present one names no file.
+    UnknownFile,
+    Manual,
+}
+
+impl ServerSource {
+    /// `file` is the digest of the file that is being imported.
+    pub fn of(record: &ServerRecord, file: Option<&str>) -> Self {
+        let mut versions = record.versions.iter();
+        if !versions.any(|version| version.manifest.meta.contains_key(META_IMPORTED)) {
+            return Self::Manual;
+        }
+        let latest = record.latest();
+        let stored = latest.and_then(|latest| latest.manifest.meta.get(META_IMPORTED_FILE));
+        match stored.zip(file) {
+            Some((stored, file)) if stored.to_value() == file => Self::SameFile,
+            Some(_) => Self::OtherFile,
+            None => Self::UnknownFile,
+        }
+    }
+
+    /// Why the import must not change the server unasked.
+    pub fn objection(self) -> Option<&'static str> {
+        match self {
+            Self::SameFile => None,
+            Self::OtherFile => Some("was imported from another file"),
+            Self::UnknownFile => Some("is not known to be from this file"),
+            Self::Manual => Some("was added manually"),
+        }
+    }
+}
+
+/// Manifests are shown and exported, and a path or URL may be private.
+pub(super) fn file_digest(file: &str) -> Option<String> {
+    (!file.is_empty()).then(|| hex::encode(&Sha256::digest(file)[..16]))
 }
 
 /// Whether a manifest is from the registry API of a Troupe node, which lists a server with the address at that node.
@@ -30,8 +70,15 @@ pub(super) fn is_listed_by_troupe(manifest: &ServerJson) -> bool {
         && matches!(manifest.remotes.as_slice(), [only] if only.url.ends_with(&path))
 }
 
-/// Marks a manifest as imported from an entry that has variables or headers with these names.
-pub(super) fn mark_imported(manifest: &mut ServerJson, value_names: &[String]) {
+/// Marks a manifest as imported from an entry that has variables or headers with these names, in the file with this digest.
+pub(super) fn mark_imported(manifest: &mut ServerJson, value_names: &[String], file: Option<&str>) {
+    match file {
+        Some(file) => {
+            let file = RawJson::from_value(&json!(file));
+            manifest.meta.insert(META_IMPORTED_FILE.to_owned(), file)
+        }
+        None => manifest.meta.remove(META_IMPORTED_FILE),
+    };
     let mark = || RawJson::from_value(&json!({}));
     manifest.meta.entry(META_IMPORTED.to_owned()).or_insert_with(mark);
     let names = RawJson::from_value(&json!(value_names));

@@ -50,9 +50,14 @@ struct Imports {
 }
 
 impl Imports {
-    /// Imports a text, as the registry's actor does.
     fn import(&mut self, content: &str) -> Result<ImportReport, RegistryError> {
+        self.import_from(Some("/home/ada/.mcp.json"), content)
+    }
+
+    /// Imports a text, as the registry's actor does.
+    fn import_from(&mut self, file: Option<&str>, content: &str) -> Result<ImportReport, RegistryError> {
         let source = ImportSource {
+            file: file.map(str::to_owned),
             content: content.to_owned(),
             replace: self.replace.clone(),
             ..ImportSource::default()

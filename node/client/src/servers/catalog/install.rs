@@ -51,6 +51,8 @@ pub struct InstallArgs {
     #[arg(long = "env", value_name = "NAME=VALUE", value_parser = key_value)]
     env: Vec<(String, String)>,
     #[command(flatten)]
+    share: access::ShareArgs,
+    #[command(flatten)]
     wait: WaitArgs,
     #[command(flatten)]
     process: ProcessArgs,
@@ -109,6 +111,7 @@ pub struct UpgradeArgs {
 pub async fn install(client: &Client, args: InstallArgs, output: Output) -> Result<ExitCode, CliError> {
     let detail: CatalogEntryDetail = typed(args.entry.detail(client).await?)?;
     let entry = &detail.entry;
+    let share = args.share.check(client).await?;
     let mut values = values_of(args.values);
     if entry.status == OfficialStatus::Deprecated {
         output.note(&format!(
@@ -164,7 +167,7 @@ pub async fn install(client: &Client, args: InstallArgs, output: Output) -> Resu
     wait_for_tools(client, &name).await;
     note_consequences(client, std::slice::from_ref(&name), installed::notes, output).await;
     installed::note_proposal(&name, &proposal, output);
-    access::note_closed(client, vec![name], output).await;
+    share.apply(client, vec![name], output).await?;
     ended
 }
 

@@ -7,7 +7,6 @@ use std::{
     fmt::Write,
     path::{Path, PathBuf},
     process::ExitCode,
-    time::Duration,
 };
 
 use clap::{Args, ValueEnum};
@@ -22,7 +21,6 @@ use url::Url;
 use super::{installed, local_files, note_consequences, read_input, start};
 use crate::Readers;
 use crate::client::Client;
-use crate::duration::milliseconds;
 use crate::error::CliError;
 use crate::output::Output;
 
@@ -42,19 +40,14 @@ pub struct ImportArgs {
     /// arguments that it needs in the sandbox. For writing and for all public hosts, the import prints a command.
     #[arg(long)]
     sandbox: bool,
-    /// Name of a manually added server that the import may replace, including the credentials of the server; can be
-    /// repeated [default: keep manually added servers].
+    /// Name of a server that the import may replace, including its credentials, although it was added manually or imported
+    /// from another file; can be repeated. Standard input counts as another file each time.
     #[arg(long, value_name = "NAME")]
     replace: Vec<String>,
-    /// Maximum time to wait until the imported servers are online, such as 30s; 0 disables waiting. With --sandbox, the
-    /// default is five minutes.
-    #[arg(
-        long,
-        visible_alias = "wait", value_name = "DURATION", value_parser = milliseconds::<u64>,
-        default_value_t = 10_000,
-        default_value_if("sandbox", "true", "300000")
-    )]
-    wait_ms: u64,
+    #[command(flatten)]
+    share: crate::access::ShareArgs,
+    #[command(flatten)]
+    wait: start::WaitArgs,
 }
 
 /// Format of an import file.
@@ -111,29 +104,35 @@ pub async fn run(
             Some(url) => readers.servers_at(&url).await?,
             None => env_file::included(read_input(&args.file)?, &args.file, output),
         },
+        file: identify_file(&args.file),
         dry_run: args.dry_run,
         sandbox: args.sandbox,
         folder: folder.flatten().map(|folder| folder.display().to_string()),
     };
+    let share = args.share.check(client).await?;
     let answer = client.post(&["servers", "import"], &source).await?;
-    let has_failed = has_failed(&answer);
+    let mut has_failed = has_failed(&answer);
     if args.dry_run {
         output.note("dry run, nothing is changed:");
     }
     let [names, disabled]: [Vec<String>; 2] = ["names", "disabled_names"]
         .map(|member| serde_json::from_value(answer[member].clone()).unwrap_or_default());
     output.show(answer, |report| describe_import(report, args.dry_run))?;
-    if !args.dry_run && args.wait_ms > 0 {
+    if let Some(timeout) = args.wait.timeout().filter(|_| !args.dry_run) {
         let started = names.iter().filter(|name| !disabled.contains(name));
-        start::note_not_online(client, started, Duration::from_millis(args.wait_ms), output).await;
+        let failed = start::wait_for_servers(client, started, timeout, output).await;
+        if !failed.is_empty() {
+            has_failed = true;
+            output.error(&CliError::Failed(format!(
+                "imported, but not started: {}; for details: troupe server log NAME",
+                crate::access::listed(&failed)
+            )));
+        }
     }
-    if !args.dry_run
-        && note_consequences(client, &names, installed::notes_after_import, output).await
-        && !args.sandbox
-    {
-        output.note("these commands can read the node's data folder, with the key to your secrets. With --sandbox, an import gives each only the paths and URLs in its entry, and locks its versions");
+    if !args.dry_run {
+        note_consequences(client, &names, installed::notes_after_import, output).await;
+        share.apply(client, names, output).await?;
     }
-    crate::access::note_closed(client, names, output).await;
     Ok(if has_failed {
         ExitCode::FAILURE
     } else {
@@ -152,9 +151,26 @@ fn url_of(file: &Path) -> Option<Url> {
     matches!(url.scheme(), "http" | "https").then_some(url)
 }
 
-/// Whether no entry of the file is registered now.
+/// What tells a file from others: its URL or its absolute path. A pipe has neither.
+fn identify_file(file: &Path) -> Option<String> {
+    if let Some(url) = url_of(file) {
+        return Some(url.into());
+    }
+    let file = std::path::absolute(file)
+        .ok()
+        .filter(|_| file != Path::new("-"))?;
+    // A link to the file is not followed, because tools for dotfiles point it at each new version.
+    let folder = file.parent()?.canonicalize().ok()?;
+    let is_descriptor =
+        folder == Path::new("/dev") || folder == Path::new("/dev/fd") || folder.starts_with("/proc");
+    let path = folder.join(file.file_name()?);
+    (path.is_file() && !is_descriptor).then(|| path.display().to_string())
+}
+
+/// Whether an entry was rejected, or none is registered now.
 fn has_failed(report: &Value) -> bool {
-    report["imported"] == 0 && report["skipped_names"].as_array().is_none_or(Vec::is_empty)
+    let is_empty = |member: &str| report[member].as_array().is_none_or(Vec::is_empty);
+    !is_empty("rejected") || (report["imported"] == 0 && is_empty("skipped_names"))
 }
 
 fn describe_import(report: ImportReport, is_dry_run: bool) -> String {
@@ -180,8 +196,15 @@ fn describe_import(report: ImportReport, is_dry_run: bool) -> String {
         rejected.map(|entry| {
             let name = escaped(&entry.name);
             let reason = escaped(&entry.reason);
+            let replace = entry.would_replace.as_ref();
+            let replace =
+                replace.map(|server| format!(". To replace the server, import with --replace {server}"));
             // People count from 1.
-            format!("rejected entry {} {name}: {reason}", entry.index + 1)
+            format!(
+                "rejected entry {} {name}: {reason}{}",
+                entry.index + 1,
+                replace.unwrap_or_default()
+            )
         }),
     );
     write_some(&mut text, note_lines(&report.notes).into_iter());
@@ -325,11 +348,12 @@ mod tests {
     }
 
     #[test]
-    fn an_import_fails_when_no_entry_is_registered() {
+    fn an_import_fails_with_a_rejected_entry_or_without_a_server() {
         let rejected = json!([{"index": 0, "name": "x", "reason": "y"}]);
         assert!(has_failed(&report(json!({"rejected": rejected}))));
         assert!(has_failed(&report(json!({"skipped": 1}))));
-        assert!(!has_failed(&report(json!({"imported": 1, "rejected": rejected}))));
+        assert!(has_failed(&report(json!({"imported": 1, "rejected": rejected}))));
+        assert!(!has_failed(&report(json!({"imported": 1}))));
         assert!(!has_failed(&report(
             json!({"skipped": 1, "skipped_names": ["x"]})
         )));

@@ -3,6 +3,8 @@
 use std::{collections::BTreeMap, process::ExitCode};
 
 use clap::Args;
+use http::Method;
+use serde_json::Value;
 use troupe_protocol::server::{
     Accounts, ClearText, McpGeneration, OpenApiSource, ServerPatch, Sharing, TransportKind,
 };
@@ -15,7 +17,7 @@ use super::{
     placement::PlacementArgs,
     process::ProcessArgs,
     sharing,
-    start::{WaitArgs, show_server},
+    start::{START_TIME_MAX, WaitArgs, print_progress_during, read_report, show_server},
     tool_timeout,
 };
 use crate::client::Client;
@@ -261,7 +263,9 @@ pub async fn run(
     unknown_names::warn_of_tools(client, &name, tools, output).await;
     note_other_home(client, &name, &patch, output).await?;
     super::placement::warn_of_left_files(client, &name, &patch, output).await?;
-    let detail = client.patch(&["servers", &name], &patch).await?;
+    let before = client.get(&["servers", &name], &[]).await?;
+    let was_failing = read_report(&before["health"])?.has_failed();
+    let detail = send_patch(client, &name, &patch, wait, output).await?;
     if let Some(count) = detail["accounts_disconnected"].as_u64() {
         output.note(&format!(
             "disconnected personal accounts: {count}. They were given for the former address or program, and return if you change it back within seven days"
@@ -270,7 +274,15 @@ pub async fn run(
     if let Some(on) = patch.on.as_deref().filter(|on| !on.is_empty()) {
         note_unmatched(client, on, output).await;
     }
-    let ended = show_server(client, &name, "changed", detail, wait, output).await;
+    let mut ended = show_server(client, &name, "changed", detail, wait, output).await;
+    if matches!(ended, Ok(code) if code != ExitCode::SUCCESS) {
+        if was_failing && !patch.names_command_or_url() {
+            // The change has not stopped it, and a repair can take several commands.
+            ended = Ok(ExitCode::SUCCESS);
+        } else {
+            output.note(&format!("the change is saved, although {name} does not start"));
+        }
+    }
     // A changed command may name a path, which binds the server.
     if patch.command.is_some() || patch.args.is_some() || !patch.env.is_empty() {
         let detail = client.get(&["servers", &name], &[]).await.unwrap_or_default();
@@ -292,6 +304,24 @@ pub async fn run(
         }
     }
     ended
+}
+
+/// The node checks a new command or URL, because only the node can bring back the secrets of the former one.
+async fn send_patch(
+    client: &Client,
+    name: &str,
+    patch: &ServerPatch,
+    wait: WaitArgs,
+    output: Output,
+) -> Result<Value, CliError> {
+    let path = ["servers", name];
+    let Some(timeout) = wait.timeout().filter(|_| patch.names_command_or_url()) else {
+        return client.patch(&path, patch).await;
+    };
+    let query = [("wait_ms", timeout.as_millis().to_string())];
+    // An installation, a start, and the start of the former command.
+    let request = client.send_within(Method::PATCH, &path, &query, patch, 3 * START_TIME_MAX);
+    print_progress_during(client, name, request, output).await
 }
 
 /// Warns of a change with which a sandboxed server no longer answers from its private home folder.

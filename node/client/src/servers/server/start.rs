@@ -3,8 +3,9 @@
 use std::{process::ExitCode, time::Duration};
 
 use clap::Args;
+use serde::Deserialize;
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep};
 use troupe_protocol::{
     health::{HealthReport, HealthStatus},
     server::ServerDetail,
@@ -26,19 +27,27 @@ const KNOWN_TIMEOUT: Duration = Duration::from_secs(5);
 /// Response time that makes a server slow.
 const SLOW_FROM_MS: f64 = 1_000.0;
 
+/// Only ends a hang: the node ends each start and each installation with a timeout of its own.
+pub const START_TIME_MAX: Duration = Duration::from_secs(3_660);
+
 /// How long a command waits for a server that it starts.
 #[derive(Debug, Clone, Copy, Args)]
 pub struct WaitArgs {
-    /// Maximum time to wait until the server is online, such as 30s; 0 disables waiting.
-    #[arg(long, visible_alias = "wait", value_name = "DURATION", value_parser = milliseconds::<u64>, default_value_t = 60_000)]
-    wait_ms: u64,
-    /// Exit with status 1 if the server is not online within --wait-ms. Without this option, an offline server is no
-    /// failure.
-    #[arg(long)]
-    require_online: bool,
+    /// Maximum time to wait for a server's start, such as 30s, not counting the installation of its packages; 0 saves without a
+    /// check [default: the server's start timeout].
+    #[arg(long, visible_alias = "wait", value_name = "DURATION", value_parser = milliseconds::<u64>)]
+    wait_ms: Option<u64>,
 }
 
-/// Waits for a server that was registered, changed or enabled (`done`), and prints its status.
+impl WaitArgs {
+    /// `None` if the command is not to check the server.
+    pub fn timeout(self) -> Option<Duration> {
+        let timeout = self.wait_ms.map_or(START_TIME_MAX, Duration::from_millis);
+        (!timeout.is_zero()).then(|| timeout.min(START_TIME_MAX))
+    }
+}
+
+/// Waits for a server that was registered, changed or enabled (`done`), and prints its status. Fails if it does not start.
 pub async fn show_server(
     client: &Client,
     name: &str,
@@ -47,26 +56,39 @@ pub async fn show_server(
     wait: WaitArgs,
     output: Output,
 ) -> Result<ExitCode, CliError> {
-    if wait.wait_ms > 0 && detail["enabled"] == true {
+    let mut has_failed = false;
+    if let Some(timeout) = wait.timeout()
+        && detail["enabled"] == true
+    {
         output.note(&format!("{done} {name}; connecting …"));
-        let timeout = Duration::from_millis(wait.wait_ms);
         let report = wait_for_new_server(client, name, timeout, output).await;
         detail = client.get(&["servers", name], &[]).await?;
-        if let Ok(report) = report {
-            note_missing_generation(name, &detail, &report, output);
-            apply_newer_report(&mut detail, report);
+        match report {
+            Ok(report) => {
+                note_missing_generation(name, &detail, &report, output);
+                apply_newer_report(&mut detail, report);
+            }
+            Err(error) => output.note(&format!("{name} cannot be checked: {error}")),
         }
+        has_failed = !has_started(&read_report(&detail["health"])?);
     }
-    let is_online = matches!(detail["status"].as_str(), Some("online" | "degraded"));
     output.show(detail, |detail: ServerDetail| {
         openapi_document::with_notes(describe_probed(&detail), &detail)
     })?;
     held_tools::note(client, Some(name), output).await;
-    Ok(if wait.require_online && !is_online {
+    Ok(if has_failed {
         ExitCode::FAILURE
     } else {
         ExitCode::SUCCESS
     })
+}
+
+pub fn read_report(report: &Value) -> Result<HealthReport, CliError> {
+    HealthReport::deserialize(report).map_err(|error| CliError::unknown_format(&error))
+}
+
+fn has_started(report: &HealthReport) -> bool {
+    report.status != HealthStatus::Testing && !report.has_failed()
 }
 
 /// The node that checks a server knows its health before the others, which may still show that of the
@@ -96,29 +118,27 @@ fn note_missing_generation(name: &str, detail: &Value, report: &Value, output: O
     }
 }
 
-/// Waits for servers that start side by side, and names those that are not online.
-pub async fn note_not_online(
+/// Waits for servers that start side by side, and names those that are not online. Returns those that have not started.
+pub async fn wait_for_servers(
     client: &Client,
     names: impl Iterator<Item = &String>,
     timeout: Duration,
     output: Output,
-) {
-    let deadline = Instant::now() + timeout;
+) -> Vec<String> {
+    let mut failed = Vec::new();
     for name in names {
-        let report = wait_for_new_server(
-            client,
-            name,
-            deadline.saturating_duration_since(Instant::now()),
-            output,
-        )
-        .await;
-        let report = report
-            .ok()
-            .and_then(|report| serde_json::from_value::<HealthReport>(report).ok());
-        if let Some(report) = report.filter(|report| report.status != HealthStatus::Online) {
-            output.note(&format!("{name} is {}", describe_status(&report)));
+        let report = wait_for_new_server(client, name, timeout, output).await;
+        let report = report.and_then(|report| read_report(&report));
+        match &report {
+            Ok(report) if report.status == HealthStatus::Online => {}
+            Ok(report) => output.note(&format!("{name} is {}", describe_status(report))),
+            Err(error) => output.note(&format!("{name} cannot be checked: {error}")),
+        }
+        if !report.is_ok_and(|report| has_started(&report)) {
+            failed.push(name.clone());
         }
     }
+    failed
 }
 
 /// As [`wait_for_start`], for a server that not every node knows yet.
@@ -139,15 +159,23 @@ async fn wait_for_new_server(
     }
 }
 
-/// Waits until a server has answered a health check or failed, and prints its progress to standard error. After `timeout`, the
-/// report says that it is still starting.
+/// Waits until a server has answered a health check or failed, and prints its progress to standard error. After `timeout`, which
+/// begins when its packages are installed, the report says that it is still starting.
 pub async fn wait_for_start(
     client: &Client,
     name: &str,
     timeout: Duration,
     output: Output,
 ) -> Result<Value, CliError> {
-    let deadline = Instant::now() + timeout;
+    let began = Instant::now();
+    let mut deadline = began + timeout;
+    let mut is_late = |report: &Value| {
+        if read_report(report).is_ok_and(|report| report.is_installing()) && began.elapsed() < START_TIME_MAX
+        {
+            deadline = Instant::now() + timeout.max(PROGRESS_POLL);
+        }
+        Instant::now() >= deadline
+    };
     let mut printer = ProgressPrinter::new(name, output);
     loop {
         let path = ["servers", name, "probe"];
@@ -158,15 +186,38 @@ pub async fn wait_for_start(
             tokio::select! {
                 biased;
                 report = &mut checking => break report?,
-                () = sleep_until(deadline) => return report_of(client, name).await,
-                () = sleep(PROGRESS_POLL) => printer.print(&report_of(client, name).await?),
+                () = sleep(PROGRESS_POLL) => {
+                    let report = report_of(client, name).await?;
+                    if is_late(&report) {
+                        return Ok(report);
+                    }
+                    printer.print(&report);
+                }
             }
         };
-        if report["status"] != "testing" || Instant::now() >= deadline {
+        if report["status"] != "testing" || is_late(&report) {
             return Ok(report);
         }
         printer.print(&report);
         sleep(PROGRESS_POLL).await;
+    }
+}
+
+/// Waits for a request during which a server starts, and prints the progress of that start.
+pub async fn print_progress_during<T>(
+    client: &Client,
+    name: &str,
+    request: impl Future<Output = T>,
+    output: Output,
+) -> T {
+    let mut printer = ProgressPrinter::new(name, output);
+    tokio::pin!(request);
+    loop {
+        tokio::select! {
+            biased;
+            outcome = &mut request => return outcome,
+            () = sleep(PROGRESS_POLL) => printer.print(&report_of(client, name).await.unwrap_or_default()),
+        }
     }
 }
 
@@ -283,6 +334,27 @@ mod tests {
             (report(HealthStatus::Testing, 0, None, None), "still starting"),
         ] {
             assert_eq!(describe_status(&report), text);
+        }
+    }
+
+    #[test]
+    fn a_needed_login_is_no_failure() {
+        for (status, failures_in_a_row, code, expected) in [
+            (HealthStatus::Online, 0, None, true),
+            (HealthStatus::Degraded, 0, Some("T3001"), true),
+            (HealthStatus::Offline, 1, Some("T3013"), true),
+            (HealthStatus::Offline, 1, Some("T3018"), true),
+            (HealthStatus::Offline, 1, Some("T3001"), false),
+            (HealthStatus::Degraded, 1, Some("T3005"), false),
+            (HealthStatus::Testing, 0, None, false),
+        ] {
+            let report = HealthReport {
+                status,
+                failures_in_a_row,
+                last_error_code: code.map(str::to_owned),
+                ..HealthReport::default()
+            };
+            assert_eq!(has_started(&report), expected, "{report:?}");
         }
     }
 

@@ -17,9 +17,9 @@ use super::super::draft::{self, LOCAL_NAMESPACE};
 use super::super::error::RegistryError;
 use super::super::record::ServerRecord;
 use super::super::secrets::SecretSealer;
-use super::super::state::{PublishOutcome, Registration, RegistryChange, RegistryState};
+use super::super::state::{PublishOutcome, Registration, RegistryChange, RegistryState, updated};
 use super::reimport::{
-    differences, is_imported, is_listed_by_troupe, keep_recipe_arguments, keep_upgraded_package,
+    ServerSource, differences, is_listed_by_troupe, keep_recipe_arguments, keep_upgraded_package,
     mark_imported, value_names,
 };
 use super::{ENTRIES_MAX, ImportItem, ParsedImport, as_u32, sandbox};
@@ -65,6 +65,7 @@ pub(crate) fn plan(
         owner,
         now,
         shared_values: BTreeMap::new(),
+        file: read.file,
         replace: read.replace,
         entered: read.entered,
         sandbox: read.sandbox,
@@ -90,6 +91,7 @@ pub(crate) fn plan(
                 index,
                 name: name.to_owned(),
                 reason: error.to_string(),
+                would_replace: None,
             });
         }
     }
@@ -104,7 +106,9 @@ struct ImportPlanner<'a> {
     now: Timestamp,
     /// The secrets of placeholders that several servers share, by placeholder.
     shared_values: BTreeMap<String, SecretName>,
-    /// Servers that were registered by hand and may be replaced.
+    /// The digest of the file's path or URL.
+    file: Option<String>,
+    /// Servers that may be replaced, although they are not from this file.
     replace: Vec<ServerName>,
     entered: BTreeMap<usize, EnteredValues>,
     sandbox: Option<SandboxLimits>,
@@ -168,7 +172,7 @@ impl ImportPlanner<'_> {
         }
         let mut manifest = item.manifest.clone();
         if manifest.name.starts_with(LOCAL_NAMESPACE) {
-            mark_imported(&mut manifest, &value_names);
+            mark_imported(&mut manifest, &value_names, self.file.as_deref());
         }
         let registration = Registration {
             name: name.clone(),
@@ -226,19 +230,25 @@ impl ImportPlanner<'_> {
             };
             self.note(item.index, &name, note);
         }
+        let source = ServerSource::of(record, self.file.as_deref());
+        let may_replace = self.replace.contains(&name);
         if changes.is_empty() {
+            if source == ServerSource::UnknownFile || (may_replace && source != ServerSource::SameFile) {
+                self.adopt(record, &value_names);
+            }
             self.keep(&name, record, sealed);
             return Ok(());
         }
-        if !is_imported(record) && !self.replace.contains(&name) {
-            let note = format!(
-                "not imported, because a server of this name was added manually and differs in: {}. To replace the \
-                 server, import with --replace {name}. To keep both, rename the server in the file",
-                changes.join(", ")
-            );
-            self.note(item.index, &name, note);
-            self.report.skipped += 1;
-            self.report.skipped_names.push(name);
+        if let Some(objection) = source.objection().filter(|_| !may_replace) {
+            self.report.rejected.push(RejectedImport {
+                index: as_u32(item.index),
+                name: name.to_string(),
+                reason: format!(
+                    "the server of this name {objection}, and differs in: {}. To keep both, rename the entry in the file",
+                    changes.join(", ")
+                ),
+                would_replace: Some(name),
+            });
             return Ok(());
         }
         // A server that waited for a value starts when nothing is missing any more.
@@ -262,7 +272,7 @@ impl ImportPlanner<'_> {
         let records = change.puts.iter_mut();
         for published in records.flat_map(|put| &mut Arc::make_mut(put).versions) {
             let manifest = Arc::make_mut(&mut published.manifest);
-            mark_imported(manifest, &value_names);
+            mark_imported(manifest, &value_names, self.file.as_deref());
             if upgraded.is_none() {
                 manifest.meta.remove(META_IMPORTED_PACKAGE);
             }
@@ -271,6 +281,17 @@ impl ImportPlanner<'_> {
         self.report.updated_names.push(name.clone());
         self.accept(&name, &item, change, sealed);
         Ok(())
+    }
+
+    /// Records that a server which equals its entry is from this file.
+    fn adopt(&mut self, record: &ServerRecord, value_names: &[String]) {
+        let Some(file) = self.file.as_deref() else { return };
+        let mut adopted = record.clone();
+        for published in &mut adopted.versions {
+            mark_imported(Arc::make_mut(&mut published.manifest), value_names, Some(file));
+        }
+        self.work.apply(updated(adopted, self.now));
+        self.touched.insert(record.name.clone());
     }
 
     /// A registered server gets its recipe only when it enters the sandbox, so that an administrator's later changes stay.

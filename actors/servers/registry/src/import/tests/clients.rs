@@ -366,8 +366,8 @@ fn a_server_that_was_registered_by_hand_is_replaced_only_on_request() {
 
     let text = |command: &str| json!({"mcpServers": {"x": {"command": command}}}).to_string();
     let report = imports.import(&text("other")).unwrap();
-    assert_eq!((report.imported, report.skipped), (0, 1));
-    assert!(notes_of(&report)[0].contains("--replace x"), "{report:?}");
+    assert_eq!((report.imported, report.skipped), (0, 0));
+    assert_eq!(report.rejected[0].would_replace.as_ref(), Some(&name));
     assert_eq!(imports.received("x"), ["mine"]);
 
     imports.replace = vec![name];

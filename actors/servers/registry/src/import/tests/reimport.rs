@@ -100,6 +100,39 @@ fn server_of_a_removed_project_is_not_replaced_by_that_of_another() {
 }
 
 #[test]
+fn only_its_own_file_changes_a_server_unasked() {
+    let [staging, prod] = [Some("/staging/.mcp.json"), Some("/prod/.mcp.json")];
+    let entry = |command: &str| file(&json!({ "command": command }));
+    let mut imports = Imports::default();
+    imports.import_from(staging, &entry("one")).unwrap();
+    // An equal entry does not hand the server to the other file.
+    assert_eq!(imports.import_from(prod, &entry("one")).unwrap().skipped, 1);
+    for other in [prod, None] {
+        let report = imports.import_from(other, &entry("two")).unwrap();
+        assert!(report.rejected[0].would_replace.is_some(), "{report:?}");
+        assert_eq!(imports.received("x"), ["one"]);
+    }
+    assert_eq!(imports.import_from(staging, &entry("two")).unwrap().imported, 1);
+
+    imports.replace = vec![ServerName::new("x").unwrap()];
+    assert_eq!(imports.import_from(prod, &entry("three")).unwrap().imported, 1);
+    imports.replace.clear();
+    assert_eq!(imports.import_from(staging, &entry("two")).unwrap().imported, 0);
+    assert_eq!(imports.import_from(prod, &entry("four")).unwrap().imported, 1);
+}
+
+#[test]
+fn a_server_without_a_file_belongs_to_the_first_file_that_has_it_unchanged() {
+    let entry = |command: &str| file(&json!({ "command": command }));
+    let mut imports = Imports::default();
+    imports.import_from(None, &entry("one")).unwrap();
+    assert_eq!(imports.import_from(None, &entry("two")).unwrap().imported, 0);
+    assert_eq!(imports.import(&entry("two")).unwrap().imported, 0);
+    assert_eq!(imports.import(&entry("one")).unwrap().skipped, 1);
+    assert_eq!(imports.import(&entry("two")).unwrap().imported, 1);
+}
+
+#[test]
 fn own_registry_changes_no_server() {
     let mut imports = with_added_value(&json!({"command": "run"}));
     let remote = json!({"type": "streamable-http", "url": "https://troupe.example/mcp/servers/x"});

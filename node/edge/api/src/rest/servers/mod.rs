@@ -16,10 +16,10 @@ use std::time::Duration;
 
 use axum::{
     Json,
-    extract::{Extension, State},
+    extract::{Extension, MatchedPath, Request, State},
     response::{IntoResponse, Response},
 };
-use http::{HeaderMap, HeaderValue, StatusCode, header};
+use http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use serde::Deserialize;
 use troupe_cluster::propagation::{IndexChange, note_index_change};
 use troupe_edge::extract::DocumentJson;
@@ -190,15 +190,35 @@ async fn show_server(
     Ok(Json(detail_of(&state, &name, &caller).await?))
 }
 
+/// The check of a change.
+#[derive(Debug, Default, Deserialize, IntoParams)]
+#[serde(default, deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+struct ChangeQuery {
+    /// Time in milliseconds to wait for the start of a working server that gets another command or URL, not counting the
+    /// installation of packages. If it does not start, the request fails, and the server gets its former command or URL, with its
+    /// secrets. Default: 0, which saves without a check.
+    wait_ms: u64,
+}
+
+/// Whether a request may wait for the start of a server, which has its own timeout.
+pub fn may_wait_for_start(request: &Request) -> bool {
+    let route = request.extensions().get::<MatchedPath>().map(MatchedPath::as_str);
+    route == Some("/api/v1/servers/{name}")
+        && request.method() == Method::PATCH
+        && request.uri().query().is_some()
+}
+
 /// Changes a server. Absent fields keep their values.
 #[utoipa::path(
-    patch, path = "/api/v1/servers/{name}", tag = "servers", params(("name" = ServerName, Path)),
+    patch, path = "/api/v1/servers/{name}", tag = "servers", params(("name" = ServerName, Path), ChangeQuery),
     request_body = ServerPatch, responses((status = 200, body = ServerDetail))
 )]
 async fn change_server(
     State(state): State<ApiState>,
     caller: Caller,
     ApiPath(name): ApiPath<String>,
+    ApiQuery(check): ApiQuery<ChangeQuery>,
     DocumentJson(mut patch): DocumentJson<ServerPatch>,
 ) -> ApiResult<(Extension<ChangeWarnings>, Json<ServerDetail>)> {
     let name = named(&name)?;
@@ -213,7 +233,15 @@ async fn change_server(
     let audited = state.auditing(&caller, action, name.as_str());
     let accounts = server_accounts::count_at(&state, &name);
     let changes_sandbox = patch.sandbox.is_some();
-    let changed = state.registry.update(&name, patch).await;
+    let changed = if check.wait_ms > 0 && patch.names_command_or_url() {
+        let wait = Duration::from_millis(check.wait_ms);
+        state
+            .installer
+            .change_checked(&name, patch, wait, &state.health)
+            .await
+    } else {
+        state.registry.update(&name, patch).await.map_err(Into::into)
+    };
     audited.ended(&changed);
     let changed = changed?;
     let is_indexed_alike = before.as_ref().is_some_and(|before| {
@@ -260,7 +288,7 @@ async fn remove_server(
     audited.ended(&removed);
     removed?;
     note_index_change(IndexChange::Servers);
-    state.access.forget_server(name.as_str()).await?;
+    state.access.forget_removed_server(name.as_str()).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -338,6 +366,7 @@ pub(super) async fn detail_of(
             detail.cannot_allow_hosts =
                 sandbox.is_some() && !state.upstreams.sandboxes().can_allow_hosts().await;
         }
+        detail.access = Some(state.access.policy().load().server_access(name.as_str()));
         detail.summary.is_failing = state.history.failing_servers().await.contains(name.as_str());
         let summary = std::slice::from_mut(&mut detail.summary);
         mark_idle(state, summary);

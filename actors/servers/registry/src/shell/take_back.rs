@@ -1,0 +1,165 @@
+//! Takes back a change of a server's command or URL. The other options of that change stay, because they may be restrictions.
+
+use std::fmt;
+use std::sync::Arc;
+
+use secrecy::ExposeSecret;
+use troupe_adapters::openapi::DescriptionStore;
+use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::server::{ServerEntry, ServerPatch, Transport};
+use troupe_runtime::clock;
+use troupe_store::{Store, retry_on_conflict};
+
+use super::RegistryActor;
+use super::registration::Secrets;
+use crate::data_path::DataPaths;
+use crate::draft::seal;
+use crate::error::RegistryError;
+use crate::package_change;
+use crate::record::ServerRecord;
+use crate::secrets::SecretSealer;
+use crate::state::{RegistryChange, RegistryState, request_restart};
+
+/// A server before a change, with what that change may delete.
+pub struct FormerServer {
+    pub entry: Arc<ServerEntry>,
+    secrets: Secrets,
+    /// Its OpenAPI document or gRPC descriptors.
+    document: Option<String>,
+}
+
+impl fmt::Debug for FormerServer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "FormerServer({})", self.entry.name)
+    }
+}
+
+impl FormerServer {
+    pub(crate) fn read(
+        entry: Arc<ServerEntry>,
+        store: &Store,
+        sealer: &dyn SecretSealer,
+    ) -> Result<Self, RegistryError> {
+        let mut secrets = Secrets::new();
+        for name in seal::own_secrets(&entry.name, &entry.operation) {
+            if let Some(value) = sealer.value_of(&name) {
+                secrets.push((name, value.expose_secret().into()));
+            }
+        }
+        let digest = match &entry.operation.transport {
+            Some(Transport::OpenApi { document, .. }) => Some(&document.digest),
+            Some(Transport::Grpc { descriptors, .. }) => descriptors.as_ref().map(|set| &set.digest),
+            _ => None,
+        };
+        let document = digest.map(|digest| DescriptionStore::new(store).get(&entry.name, digest));
+        let document = document.transpose().map_err(|error| RegistryError::Store {
+            code: error.code(),
+            detail: error.to_string(),
+        })?;
+        Ok(Self {
+            entry,
+            secrets,
+            document,
+        })
+    }
+}
+
+/// A change that is to be taken back.
+#[derive(Debug)]
+pub struct WayBack {
+    pub former: FormerServer,
+    pub patch: ServerPatch,
+    /// Whether `troupe catalog upgrade --undo` must still find the files from before the change.
+    pub keeps_undo: bool,
+}
+
+/// What was taken back.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum TakenBack {
+    /// The command or URL, with its variables or headers.
+    Transport,
+    /// Also the other options, which do not fit the former kind of server.
+    Everything,
+}
+
+impl RegistryActor {
+    pub(super) async fn take_back(&mut self, way_back: &WayBack) -> Result<TakenBack, RegistryError> {
+        let former = &way_back.former;
+        let name = &former.entry.name;
+        let written = retry_on_conflict!({
+            self.refresh().await?;
+            let before = with_former_settings(&self.state, &former.entry)?;
+            let (mut change, taken_back) = apply_other_options(&before, way_back)?;
+            if way_back.keeps_undo {
+                package_change::record_in(&mut change, &self.state, &self.storage.aside.store);
+            }
+            let present = &self.state.get(name)?.own_secrets;
+            let mut secrets = former.secrets.clone();
+            secrets.retain(|(secret, _)| !present.contains(secret));
+            // Compared with the former settings, so that its paths stay bound to the node that has the files.
+            let paths = DataPaths {
+                node: self.node,
+                sealer: &*self.sealer,
+                new_secrets: &secrets,
+            };
+            paths.record_in(&mut change, &before);
+            let guards = match &former.document {
+                Some(text) => {
+                    let stored = self.documents.put(name, text).await;
+                    let guards = stored.map_err(|error| RegistryError::store(&error))?;
+                    Some((name.clone(), guards))
+                }
+                None => None,
+            };
+            let parts = self.sealed_parts(&change, secrets, guards).await?;
+            let outcome = self.write(parts).await;
+            self.refresh().await?;
+            outcome.map(|()| taken_back)
+        });
+        let taken_back = written.map_err(|error| RegistryError::store(&error))?;
+        if way_back.patch.openapi.is_some() || way_back.patch.grpc.is_some() {
+            self.forget_documents(name, &Ok(())).await;
+        }
+        Ok(taken_back)
+    }
+}
+
+/// The registry in which the server has its former settings. Fails unless exactly one change has followed them.
+fn with_former_settings(state: &RegistryState, former: &ServerEntry) -> Result<RegistryState, RegistryError> {
+    let mut record = ServerRecord::clone(state.get(&former.name)?);
+    if record.revision != former.revision + 1 || record.created_at != former.created_at {
+        return Err(RegistryError::Store {
+            code: Code::WriteConflict,
+            detail: format!("server {} was changed by another request meanwhile", former.name),
+        });
+    }
+    let restarted_at = record.operation.restarted_at;
+    record.operation = former.operation.clone();
+    record.operation.restarted_at = restarted_at;
+    request_restart(&mut record.operation, clock::now());
+    let mut state = state.clone();
+    state.apply(RegistryChange {
+        puts: vec![Arc::new(record)],
+        ..RegistryChange::default()
+    });
+    Ok(state)
+}
+
+fn apply_other_options(
+    before: &RegistryState,
+    way_back: &WayBack,
+) -> Result<(RegistryChange, TakenBack), RegistryError> {
+    let name = &way_back.former.entry.name;
+    // Without a transport, an update ignores the fields that describe one. The certificates belong to the URL.
+    let options = ServerPatch {
+        ca_certificate: None,
+        ..way_back.patch.clone()
+    };
+    match before.update(name, &options, None, clock::now()) {
+        Ok(change) => Ok((change, TakenBack::Transport)),
+        Err(_) => {
+            let change = before.update(name, &ServerPatch::default(), None, clock::now())?;
+            Ok((change, TakenBack::Everything))
+        }
+    }
+}
