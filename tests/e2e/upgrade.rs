@@ -2,6 +2,10 @@
 //!
 //! `make test-upgrade` builds that release and names it in `TROUPE_RELEASED`.
 
+#[path = "upgrade/access.rs"]
+mod access;
+#[path = "upgrade/command_home.rs"]
+mod command_home;
 #[path = "upgrade/files.rs"]
 mod files;
 #[path = "upgrade/homes.rs"]

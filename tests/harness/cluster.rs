@@ -3,9 +3,11 @@
 //! # Layout
 //! - here: the nodes
 //! - [`servers`]: placements, events and warnings of servers; [`notes`]: a cheap server to place
+//! - [`service_home`]: servers with files in the data folder
 
 pub mod notes;
 pub mod servers;
+pub mod service_home;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -61,6 +63,18 @@ impl ClusterOptions {
     /// Runs this program, such as an earlier release, on every node.
     pub fn program(mut self, program: PathBuf) -> Self {
         self.node = self.node.program(program);
+        self
+    }
+
+    /// Gives every node the environment of [`NodeOptions::service`].
+    pub fn service(mut self) -> Self {
+        self.node = self.node.service();
+        self
+    }
+
+    /// See [`NodeOptions::real_access_default`].
+    pub fn real_access_default(mut self) -> Self {
+        self.node = self.node.real_access_default();
         self
     }
 

@@ -1,6 +1,7 @@
 //! Data folders of earlier versions open and compact whole. `tests/data_folders/README.md` says how to add one.
 
 mod backup;
+mod command_home;
 mod people;
 mod servers;
 

@@ -82,6 +82,8 @@ impl Node {
     /// Starts the process and does not wait for anything.
     pub fn launch(&mut self) {
         assert!(self.child.is_none(), "kill or stop the node first");
+        let is_new = !self.data().join("admin.key").exists();
+        self.is_founding = is_new && self.join.is_none() && !self.has_given_key;
         self.child = Some(self.command().spawn().expect("troupe starts"));
         self.join = None;
     }
@@ -112,6 +114,18 @@ impl Node {
             self.key = node::admin_key(&data).expect("the administrator's key");
             self.api = self.api.with_key(Some(&self.key));
         }
+        let is_tested = self.options.program.is_none();
+        if std::mem::take(&mut self.is_founding) && is_tested && !self.options.keeps_access_default {
+            self.open_new_servers().await;
+        }
+    }
+
+    /// Unless a setup has chosen another default, or the API needs TLS.
+    async fn open_new_servers(&self) {
+        const PATH: &str = "/api/v1/access/default";
+        if self.api.try_get(PATH).await == Some(serde_json::json!({ "closed": true, "admins": true })) {
+            self.api.put(PATH, &serde_json::json!({ "closed": false })).await.ok();
+        }
     }
 
     fn command(&self) -> Command {
@@ -125,11 +139,17 @@ impl Node {
         std::fs::create_dir_all(&models).expect("a models folder");
         let mut environment = vec![("TROUPE_MODELS".to_owned(), models.display().to_string())];
         environment.extend(self.options.environment.iter().cloned());
+        let mut working_directory = self.folder.path().to_owned();
+        if self.options.is_service {
+            working_directory = self.data();
+            std::fs::create_dir_all(&working_directory).expect("a data folder");
+            environment.push(("HOME".to_owned(), working_directory.display().to_string()));
+        }
         let program = self.options.program.clone();
         let node = NodeCommand {
             program: program.unwrap_or_else(|| binary::path().to_owned()),
             runner: self.options.runner.clone(),
-            working_directory: self.folder.path().to_owned(),
+            working_directory,
             data: self.data(),
             listen: self.listen,
             arguments: self.options.arguments.clone(),

@@ -8,6 +8,9 @@ use super::{Node, free_address};
 use crate::api::Api;
 
 /// How a node is started. The default has no model: routing is lexical.
+///
+/// The administrator of a new cluster runs `access default open`, so that a test about something else need not share each of its
+/// servers. Tests about access use [`Self::real_access_default`].
 #[derive(Default, Clone)]
 pub struct NodeOptions {
     pub(super) listen: Option<SocketAddr>,
@@ -19,6 +22,8 @@ pub struct NodeOptions {
     pub(super) runner: Vec<String>,
     /// Another program than the one that is tested.
     pub(super) program: Option<PathBuf>,
+    pub(super) is_service: bool,
+    pub(super) keeps_access_default: bool,
 }
 
 impl NodeOptions {
@@ -50,6 +55,18 @@ impl NodeOptions {
     /// Keeps the data in this folder instead of one of the node's own.
     pub fn data(mut self, folder: PathBuf) -> Self {
         self.data = Some(folder);
+        self
+    }
+
+    /// Makes the data folder the node's `HOME` and working directory, as the system service and the image do.
+    pub fn service(mut self) -> Self {
+        self.is_service = true;
+        self
+    }
+
+    /// Leaves new servers to administrators, as a new cluster does.
+    pub fn real_access_default(mut self) -> Self {
+        self.keeps_access_default = true;
         self
     }
 
@@ -88,6 +105,7 @@ impl NodeOptions {
             options: self,
             join: None,
             has_given_key: false,
+            is_founding: false,
             folder,
         }
     }

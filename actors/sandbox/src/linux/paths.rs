@@ -188,11 +188,13 @@ impl SandboxPaths {
         *known = access.max(*known);
     }
 
-    /// Makes a path readable, without the data folder. A service has its home there, so its hidden folders may have programs.
+    /// Makes a path readable, without the data folder. A service's commands have their home there, whose hidden folders may have programs.
     fn imply(&mut self, path: &Path) {
         let Some(real) = self.resolve(path) else { return };
         if let Ok(inside) = real.strip_prefix(&self.hidden) {
-            if inside.to_string_lossy().starts_with('.') {
+            let names = inside.iter().map(|name| name.to_string_lossy());
+            let mut in_home = names.skip_while(|name| name == "home" || name.starts_with("home."));
+            if in_home.next().is_some_and(|name| name.starts_with('.')) {
                 self.insert(real, PathAccess::Read);
             }
         } else if self.hidden.starts_with(&real) {

@@ -2,9 +2,11 @@
 //!
 //! # Layout
 //! - [`process`]: starts and signals a process with its descendants; [`sandboxed`]: the same in a sandbox
-//! - [`environment`]: the variables that it inherits; [`server_files`]: its folders
+//! - [`environment`]: the variables that it inherits; [`server_files`]: its folders; [`command_home`]: its home in a service
 //! - [`single_process`]: one process at a time; [`process::orphans`]: ends processes that outlive their node
 
+pub mod command_home;
+pub mod confined;
 pub mod environment;
 pub mod process;
 pub mod sandboxed;

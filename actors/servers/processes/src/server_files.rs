@@ -19,6 +19,8 @@ use troupe_store::files::remove_foreign_folder;
 
 use troupe_outbound::sources::ServerSource;
 
+use crate::command_home::CommandHome;
+
 const FOLDER: &str = "servers";
 /// No server can have these names.
 const TEMPORARY: &str = ".temporary";
@@ -30,6 +32,7 @@ const HOME_RETENTION_S: u64 = 7 * 24 * 3_600;
 pub struct ServerFiles {
     root: PathBuf,
     pub launcher: Launcher,
+    pub home: CommandHome,
     servers: Arc<dyn ServerSource>,
 }
 
@@ -49,6 +52,7 @@ impl ServerFiles {
         let files = Self {
             root,
             launcher,
+            home: CommandHome::new(data),
             servers,
         };
         files.outdated_homes().for_each(|home| remove_folder(&home));

@@ -116,6 +116,7 @@ WantedBy={target}
 }
 
 impl Unit {
+    /// `HOME` stays the data folder: the node gives commands a home in it, when all nodes of its cluster can.
     fn account(&self) -> String {
         let data = self.data.to_string_lossy();
         let state = if data == SYSTEM_DATA {

@@ -2,11 +2,12 @@
 //!
 //! # Layout
 //! - `records`: the actors that follow what administrators store: users, secrets, servers, limits, guards
-//! - `servers`: connections to servers, and the gate before them
+//! - `servers`: connections to servers, and the gate before them; `command_home`: moves the files of commands, once
 //! - `assistant`: from a question to its answer
 //! - `edge`: the routes, and the port for people and clients
 
 mod assistant;
+mod command_home;
 pub mod edge;
 mod records;
 mod servers;

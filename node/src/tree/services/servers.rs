@@ -17,7 +17,7 @@ use troupe_router::ToolStore;
 use troupe_runtime::ChildSpec;
 use troupe_secrets::secret_sources::{self, SecretsInUse};
 
-use super::{Children, ServiceDependencies, records::RecordHandles};
+use super::{Children, ServiceDependencies, command_home, records::RecordHandles};
 use crate::tree::sources::{RegisteredServers, StoredSecrets};
 use crate::tree::{StartError, settings};
 
@@ -81,6 +81,8 @@ pub(super) fn build(
     });
     let placement_child = placement.child(system, top.child("server_placement"));
     children.in_order.extend([upstreams_child, placement_child]);
+    let home_child = command_home::move_or_child(config, ground, &upstreams);
+    children.last.extend(home_child);
     if !records.secret_sources.is_empty() {
         let in_use = secrets_in_use(
             registry.clone(),

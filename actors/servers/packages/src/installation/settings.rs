@@ -57,14 +57,17 @@ impl Installation<'_> {
         args: &[String],
         own: Variables,
     ) -> io::Result<(String, String)> {
-        let cwd = std::path::absolute(self.line.cwd.unwrap_or("."))?;
+        let home = &self.files.home;
+        let cwd = self.line.cwd.map(PathBuf::from).or_else(|| home.working_folder());
+        let cwd = std::path::absolute(cwd.unwrap_or_else(|| ".".into()))?;
         let path = variable(self.line, "PATH").unwrap_or_default();
         let folders = std::env::split_paths(&path).flat_map(|folder| cwd.join(folder).canonicalize());
         let path = std::env::join_paths(folders.filter(|folder| !self.files.contains(folder)));
         let path = path.map_err(io::Error::other)?;
         let tool = which::which_in(name, Some(&path), &cwd).map_err(io::Error::other)?;
         let spawned = spawn_with_empty_env(&tool, |process| {
-            process.envs(inherited(true, std::env::vars_os())).envs(own);
+            process.envs(inherited(true, std::env::vars_os()));
+            process.envs(home.variables()).envs(own);
             process.env("PATH", &path).current_dir(&cwd).args(args)
         });
         let (mut tree, pipes) = spawned.map_err(io::Error::other)?;

@@ -36,15 +36,16 @@ pub async fn of(installation: &Installation<'_>) -> io::Result<InstallerSettings
         .or_else(|| variable(line, "UV_CONFIG_FILE"));
     settings.readable.extend(named.map(PathBuf::from));
     settings.readable.extend(SYSTEM_FILES.map(PathBuf::from));
+    let home = installation.files.home.of_commands();
     let mut in_home = vec![(
         ".config/uv",
-        folder(line, "XDG_CONFIG_HOME", ".config").join("uv"),
+        folder(line, "XDG_CONFIG_HOME", home.join(".config")).join("uv"),
     )];
     // uv builds packages while it downloads others, and a build can read what uv can. Only a configured host needs credentials.
     if !settings.hosts.is_empty() {
         let netrc = line.env.get("NETRC").and_then(|_| variable(line, "NETRC"));
         let netrc = netrc.filter(|file| file.ends_with("netrc")).map(PathBuf::from);
-        in_home.push((".netrc", netrc.unwrap_or_else(|| home().join(".netrc"))));
+        in_home.push((".netrc", netrc.unwrap_or_else(|| home.join(".netrc"))));
         let store = variable(line, "UV_CREDENTIALS_DIR")
             .map_or_else(|| data(line).join("credentials"), PathBuf::from);
         in_home.push((
@@ -165,14 +166,12 @@ fn managed_pythons(line: &CommandLine<'_>) -> Vec<PathBuf> {
         .collect()
 }
 
+/// Where commands have a home of their own, the node's `.local` is a link into it.
 fn data(line: &CommandLine<'_>) -> PathBuf {
-    folder(line, "XDG_DATA_HOME", ".local/share").join("uv")
+    let home = std::env::home_dir().unwrap_or_default();
+    folder(line, "XDG_DATA_HOME", home.join(".local/share")).join("uv")
 }
 
-fn folder(line: &CommandLine<'_>, name: &str, in_home: &str) -> PathBuf {
-    variable(line, name).map_or_else(|| home().join(in_home), PathBuf::from)
-}
-
-fn home() -> PathBuf {
-    std::env::home_dir().unwrap_or_default()
+fn folder(line: &CommandLine<'_>, name: &str, usual: PathBuf) -> PathBuf {
+    variable(line, name).map_or(usual, PathBuf::from)
 }

@@ -5,6 +5,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use troupe_outbound::UpstreamError;
+use troupe_processes::server_files::ServerFiles;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::mcp::method;
 use troupe_protocol::server::ServerName;
@@ -17,7 +18,7 @@ use crate::upstream::connection_key::{ConnectionIdentity, ConnectionKey, address
 use crate::upstream::disclosure;
 use crate::upstream::pool::UpstreamConnectionPool;
 use crate::upstream::pool::messages::StarterMessage;
-use crate::upstream::pooled_server::PooledServer;
+use crate::upstream::pooled_server::{ConnectionState, PooledServer};
 use crate::upstream::processes::running_calls::RunningCalls;
 use crate::upstream::processes::{HomeManager, ServerProcesses, owner_of};
 use crate::upstream::transport::connection::Connection;
@@ -75,6 +76,35 @@ impl LocalServers<'_> {
     /// Names what looks after the files of servers. Called before any server starts.
     pub fn keep_files_with(self, homes: Weak<dyn HomeManager>) {
         let _ = self.connection_pool.processes.homes.set(homes); // it is set only here
+    }
+
+    pub fn server_files(self) -> Option<Arc<ServerFiles>> {
+        self.connection_pool.settings.server_files.clone()
+    }
+
+    /// The connections to commands without a sandbox that run or start.
+    fn running_commands(self) -> Vec<Arc<PooledServer>> {
+        let mut servers = self.connection_pool.all();
+        servers.retain(|server| {
+            let is_started = !server.single_process.ids().is_empty()
+                || matches!(server.state(), ConnectionState::Connecting);
+            is_started && server.config.is_process() && server.config.options.lock().sandbox.is_none()
+        });
+        servers
+    }
+
+    /// Whether a command without a sandbox has a caller's call of at least this age.
+    pub fn commands_have_call(self, age_min: Duration) -> bool {
+        let servers = self.running_commands();
+        let mut ages = servers
+            .iter()
+            .filter_map(|server| self.oldest_call_here(&server.name));
+        ages.any(|age| age >= age_min)
+    }
+
+    /// Replaces the processes of all commands without a sandbox. Their running calls finish.
+    pub async fn restart_commands(self) {
+        reconnect(self.running_commands()).await;
     }
 
     /// The folder of a server's files on this node.
