@@ -33,6 +33,10 @@ pub struct SandboxChange {
     /// Whether the server runs in a sandbox. Default: true.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub enabled: Option<bool>,
+    /// With `enabled = false`: the consent that the command can read the node's secrets, also for other callers. Without it, Troupe hides
+    /// them from the command, and where it cannot, only administrators can call the command.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub unconfined: bool,
     /// Paths to add for reading.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub allow_read: Vec<String>,
@@ -69,6 +73,18 @@ impl Sandbox {
         lists
             .into_iter()
             .flat_map(|(option, values)| values.iter().map(move |value| (option, value)))
+    }
+}
+
+impl SandboxChange {
+    /// The change that gives a new server these settings; `None` for the defaults.
+    pub fn of(sandbox: Option<Sandbox>, unconfined: bool) -> Option<Self> {
+        let without = unconfined.then(|| Self {
+            enabled: Some(false),
+            unconfined,
+            ..Self::default()
+        });
+        sandbox.map(Self::from).or(without)
     }
 }
 

@@ -4,6 +4,8 @@
 //! itself and then runs the program. Landlock and seccomp always apply. Where the system allows namespaces, other files are
 //! invisible as well, and the program has a network, processes and a `/tmp` of its own.
 //!
+//! A program without a sandbox is confined by the same means: it loses only the node's secrets and other processes' variables.
+//!
 //! # Layout
 //! - `hosts`: the list of allowed hosts; pure
 //! - `linux/launcher`: the node's side of a start; `linux/paths`: the files that a program gets
@@ -11,6 +13,7 @@
 //! - `linux/copy`: copies of folders that a program controls
 //! - `linux/enter`: the restrictions, in the new process; `linux/search_path`: a `PATH` without npm
 //! - `linux/network`: the node connects the program to allowed hosts; `linux/refusals`: what the program did not get
+//! - `linux/confinement`: programs without a sandbox; `linux/plan_socket`: how a new process gets its plan
 //! - `linux/remedies`: what gives a machine the full sandbox
 
 mod hosts;
@@ -22,17 +25,24 @@ mod linux;
 mod unsupported;
 
 use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use troupe_protocol::sandbox::PermissionKind;
+use troupe_protocol::sandbox::{PermissionKind, Restriction};
 
 pub use hosts::HostRule;
 #[cfg(target_os = "linux")]
-pub use linux::{Launch, Launcher, Refusals, RunningSandbox, copy_missing, restrict_to_streams, serve};
+pub use linux::{
+    ConfinedLaunch, ConfinedProcess, Confiner, Launch, Launcher, Refusals, RunningSandbox, copy_missing,
+    restrict_to_streams, serve,
+};
 #[cfg(not(target_os = "linux"))]
-pub use unsupported::{Launch, Launcher, Refusals, RunningSandbox, copy_missing, restrict_to_streams, serve};
+pub use unsupported::{
+    ConfinedLaunch, ConfinedProcess, Confiner, Launch, Launcher, Refusals, RunningSandbox, copy_missing,
+    restrict_to_streams, serve,
+};
 
 /// The hidden command that restricts itself and executes a program. Its argument is the name of the node's socket.
 pub const COMMAND: &str = "run-sandboxed";
@@ -69,6 +79,50 @@ pub struct LaunchRequest {
     /// accepted for it.
     pub install_dir: Option<PathBuf>,
     pub allowed: troupe_protocol::server::Sandbox,
+}
+
+/// A program to run without a sandbox. Not `Debug`, because its environment has secrets.
+#[derive(serde::Serialize, serde::Deserialize)]
+pub struct ConfinedProgram {
+    pub path: PathBuf,
+    pub args: Vec<String>,
+    /// Default: that of the node.
+    pub cwd: Option<PathBuf>,
+    /// A later variable replaces an earlier one of its name.
+    pub env: Vec<(OsString, OsString)>,
+}
+
+/// How a system keeps the node's secrets from a program without a sandbox.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub enum ConfinementMeans {
+    /// A mount namespace alone, for root, who would lose the files of other users in a user namespace.
+    Mounts,
+    /// A mount namespace in a user namespace.
+    UserMounts,
+    /// The program cannot create entries in the parents of secrets, nor open those that appear there later.
+    Landlock,
+}
+
+impl ConfinementMeans {
+    /// What a node with these means does for commands without a sandbox.
+    pub fn restriction(means: Option<Self>) -> Restriction {
+        let detail = match means {
+            Some(Self::Mounts | Self::UserMounts) => {
+                "the node's secrets are hidden from every command (mount namespace)"
+            }
+            Some(Self::Landlock) => {
+                "the node's secrets are closed to every command that others than administrators may call (Landlock)"
+            }
+            None => {
+                "a command can read the node's secrets, so others than administrators can call it only with --unconfined"
+            }
+        };
+        Restriction {
+            name: "other commands".to_owned(),
+            holds: means.is_some(),
+            detail: detail.to_owned(),
+        }
+    }
 }
 
 /// What becomes of changes in the paths that a program may write.

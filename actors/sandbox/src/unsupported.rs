@@ -1,5 +1,6 @@
 //! Systems without a sandbox: every start is refused.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -7,19 +8,25 @@ use std::time::Instant;
 
 use troupe_protocol::server::{Sandbox, SandboxSupport};
 
-use crate::{LaunchRequest, OnRefusal, Refusal};
+use crate::{ConfinedProgram, ConfinementMeans, LaunchRequest, OnRefusal, Refusal};
 
 const REASON: &str = "the sandbox requires Linux; on this system, servers, scripts and the readers of documents run unrestricted";
 
 #[derive(Debug)]
-pub struct Launcher;
+pub struct Launcher {
+    pub confiner: Confiner,
+}
+#[derive(Debug)]
+pub struct Confiner;
+pub enum ConfinedLaunch {}
+pub enum ConfinedProcess {}
 pub enum Launch {}
 pub enum RunningSandbox {}
 pub enum Refusals {}
 
 impl Launcher {
     pub fn new(_program: PathBuf, _data: &Path, _accepts_proxy: bool) -> Self {
-        Self
+        Self { confiner: Confiner }
     }
 
     pub async fn support(&self) -> Result<SandboxSupport, String> {
@@ -40,6 +47,39 @@ impl Launcher {
 
     pub async fn prepare(&self, _: LaunchRequest, _: OnRefusal) -> Result<Launch, String> {
         Err(REASON.to_owned())
+    }
+}
+
+impl Confiner {
+    pub fn hide(&mut self, _secrets: Vec<PathBuf>) {}
+
+    pub async fn means(&self) -> Option<ConfinementMeans> {
+        None
+    }
+
+    pub async fn prepare(
+        &self,
+        _: ConfinementMeans,
+        _: ConfinedProgram,
+        _: BTreeSet<PathBuf>,
+    ) -> Result<ConfinedLaunch, String> {
+        Err(REASON.to_owned())
+    }
+}
+
+impl ConfinedLaunch {
+    pub fn command(&self) -> (&Path, [&str; 2]) {
+        match *self {}
+    }
+
+    pub async fn complete(self, _process: Option<u32>) -> Result<ConfinedProcess, String> {
+        match self {}
+    }
+}
+
+impl ConfinedProcess {
+    pub async fn follow_secrets(&self, _process: u32) -> String {
+        match *self {}
     }
 }
 

@@ -53,6 +53,14 @@ pub fn data_dir_default() -> Result<PathBuf, NoHome> {
     Ok(home.join(below_home))
 }
 
+/// The folder in which `troupe login` saves its key.
+pub fn login_folder() -> Option<PathBuf> {
+    let chosen = env::var_os("XDG_CONFIG_HOME")
+        .map(PathBuf::from)
+        .filter(|folder| folder.is_absolute());
+    Some(chosen.or_else(|| Some(env::home_dir()?.join(".config")))?.join("troupe"))
+}
+
 /// Whether this process runs in a container.
 pub fn is_container() -> bool {
     env::var_os(CONTAINER_VARIABLE).is_some() || CONTAINER_FILES.iter().any(|file| Path::new(file).exists())

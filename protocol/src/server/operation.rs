@@ -74,6 +74,9 @@ pub struct Operation {
     pub ca_certificate: Option<String>,
     /// Permissions of a process in its sandbox; absent without a sandbox.
     pub sandbox: Option<Sandbox>,
+    /// Whether an administrator has consented that a process without a sandbox can read the node's secrets, also for other callers.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unconfined: bool,
     /// How the libraries of a sandboxed package are resolved.
     #[serde(default, skip_serializing_if = "Libraries::is_default")]
     pub libraries: Libraries,

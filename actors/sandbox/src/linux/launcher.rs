@@ -1,59 +1,54 @@
 //! The node's side of a start.
 
 use std::collections::HashSet;
-use std::io;
-use std::os::fd::OwnedFd;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
 use std::sync::Arc;
-use std::time::Duration;
 
 use parking_lot::Mutex;
 use rustix::process::{getegid, geteuid};
 use tempfile::TempPath;
-use tokio::io::{AsyncReadExt, AsyncWriteExt, Interest};
-use tokio::net::{TcpListener, UnixListener, UnixStream};
+use tokio::net::{TcpListener, UnixStream};
 use tokio::sync::OnceCell;
 use tokio_util::task::AbortOnDropHandle;
 use troupe_protocol::sandbox::NODE_REMEDIES;
 use troupe_protocol::server::{Sandbox, SandboxSupport};
 use troupe_runtime::blocking;
 
+use super::confinement::Confiner;
 use super::network::{self, NetworkFilter};
 use super::package::{Overlay, PackageLayer};
 use super::paths::{PathAccess, SandboxPaths};
-use super::{
-    ErrorContext, RESTRICTED, Refusals, SandboxPlan, enter, private_folder, receive, remedies, search_path,
-    temporary,
-};
-use crate::{COMMAND, HostRule, LaunchRequest, OnRefusal, WriteAccess};
+use super::plan_socket::{LaunchResponse, PlanSocket};
+use super::{ErrorContext, Refusals, SandboxPlan, enter, private_folder, remedies, search_path, temporary};
+use crate::{HostRule, LaunchRequest, OnRefusal, WriteAccess};
 
-const RESTRICT_TIMEOUT: Duration = Duration::from_secs(30);
+const SOCKET_PREFIX: &str = "troupe-sandbox-";
 /// Maximum number of different refusals that are reported for one process.
 const REFUSALS_MAX: usize = 256;
 /// Version 1 of Landlock refuses every move of a file to another folder.
-const LANDLOCK_ABI_MIN: u8 = 2;
+pub(super) const LANDLOCK_ABI_MIN: u8 = 2;
 const NO_LANDLOCK: &str =
     "the kernel lacks Landlock, which requires Linux 5.19 or later with `landlock` in the boot option `lsm`";
 
 /// Starts programs in sandboxes.
 #[derive(Debug)]
 pub struct Launcher {
-    /// Understands [`COMMAND`].
+    /// Understands [`COMMAND`](crate::COMMAND).
     program: PathBuf,
     data: PathBuf,
     /// Whether an HTTP proxy may stand in for a network namespace.
     accepts_proxy: bool,
     support: OnceCell<Result<SandboxSupport, String>>,
+    /// For programs without a sandbox.
+    pub confiner: Confiner,
 }
 
 /// A start that is prepared. The caller starts [`Launch::command`] with an empty environment, so that no variable of the server
 /// takes effect before the restrictions.
 pub struct Launch {
     launcher: PathBuf,
-    socket_name: String,
-    socket: UnixListener,
+    socket: PlanSocket,
     plan: SandboxPlan,
     gate: NetworkFilter,
     proxy: Option<TcpListener>,
@@ -76,18 +71,11 @@ pub struct RunningSandbox {
     _network: AbortOnDropHandle<()>,
 }
 
-/// What a process answers to its plan.
-enum LaunchResponse {
-    /// With the sockets in its network, and the connection to it.
-    Restricted(Vec<OwnedFd>, UnixStream),
-    /// With the reason.
-    NotRestricted(String),
-}
-
 impl Launcher {
     /// For a node with this data folder, which no program gets.
     pub fn new(program: PathBuf, data: &Path, accepts_proxy: bool) -> Self {
         Self {
+            confiner: Confiner::new(program.clone(), data),
             program,
             data: data.to_owned(),
             accepts_proxy,
@@ -167,27 +155,7 @@ impl Launcher {
             listen: Vec::new(),
             proxy_port: None,
         };
-        let launch = self.launch(plan, NetworkFilter::new(Vec::new(), Arc::new(drop)), None)?;
-        let (program, args) = launch.command();
-        let mut command = tokio::process::Command::new(program);
-        command.args(args).env_clear().kill_on_drop(true);
-        command
-            .stdin(Stdio::null())
-            .stdout(Stdio::null())
-            .stderr(Stdio::null());
-        let mut child = command.spawn().doing("start the sandbox")?;
-        let answer = launch.send_plan(child.id());
-        let ended = async {
-            let status = child.wait().await;
-            // Its answer may still be unread.
-            tokio::time::sleep(Duration::from_secs(1)).await;
-            status.doing("start the sandbox")
-        };
-        tokio::select! {
-            biased;
-            outcome = answer => outcome,
-            status = ended => Err(format!("the trial of the sandbox ended without an answer ({})", status?)),
-        }
+        PlanSocket::new(SOCKET_PREFIX)?.run(&self.program, &plan).await
     }
 
     /// Fails if a restriction cannot be enforced, or a permission cannot be given.
@@ -296,11 +264,9 @@ impl Launcher {
         gate: NetworkFilter,
         proxy: Option<TcpListener>,
     ) -> Result<Launch, String> {
-        let socket_name = format!("troupe-sandbox-{:032x}", fastrand::u128(..));
         Ok(Launch {
             launcher: self.program.clone(),
-            socket: UnixListener::bind(format!("\0{socket_name}")).doing("listen for the sandbox")?,
-            socket_name,
+            socket: PlanSocket::new(SOCKET_PREFIX)?,
             plan,
             gate,
             proxy,
@@ -331,13 +297,13 @@ fn once_each(on_refusal: OnRefusal) -> OnRefusal {
 impl Launch {
     /// The program to start, and its arguments.
     pub fn command(&self) -> (&Path, [&str; 2]) {
-        (&self.launcher, [COMMAND, &self.socket_name])
+        (&self.launcher, self.socket.arguments())
     }
 
     /// Waits until the process with this ID is restricted and has started the program.
     #[expect(clippy::disallowed_methods, reason = "the task ends with `Running`")]
     pub async fn complete(self, process: Option<u32>) -> Result<RunningSandbox, String> {
-        let (sockets, connection) = match self.send_plan(process).await? {
+        let (sockets, connection) = match self.socket.send(&self.plan, process).await? {
             LaunchResponse::Restricted(sockets, connection) => (sockets, connection),
             LaunchResponse::NotRestricted(reason) => return Err(reason),
         };
@@ -366,33 +332,6 @@ impl Launch {
             _connection: connection,
             _network: AbortOnDropHandle::new(tokio::spawn(serving)),
         })
-    }
-
-    /// Sends the plan to the process with this ID, and waits for its answer.
-    async fn send_plan(&self, process: Option<u32>) -> Result<LaunchResponse, String> {
-        let exchange = async {
-            // Any process can connect to an abstract socket, and the plan has secrets.
-            let mut stream = loop {
-                let (stream, _) = self.socket.accept().await?;
-                let peer = stream.peer_cred()?.pid().and_then(|id| u32::try_from(id).ok());
-                if peer.is_some() && peer == process {
-                    break stream;
-                }
-            };
-            stream.write_all(&self.plan.line()?).await?;
-            let (mut answer, sockets) = stream.async_io(Interest::READABLE, || receive(&stream)).await?;
-            // The answer ends when the program is executed.
-            stream.read_to_end(&mut answer).await?;
-            io::Result::Ok(match answer.as_slice() {
-                [] => return Err(io::ErrorKind::UnexpectedEof.into()),
-                [RESTRICTED] => LaunchResponse::Restricted(sockets, stream),
-                [RESTRICTED, reason @ ..] | reason => {
-                    LaunchResponse::NotRestricted(String::from_utf8_lossy(reason).into_owned())
-                }
-            })
-        };
-        let answer = tokio::time::timeout(RESTRICT_TIMEOUT, exchange).await;
-        answer.doing("start the sandbox")?.doing("start the sandbox")
     }
 }
 

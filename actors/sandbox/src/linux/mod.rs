@@ -1,11 +1,13 @@
 //! The sandbox on Linux.
 
+mod confinement;
 mod copy;
 mod enter;
 mod launcher;
 mod network;
 mod package;
 mod paths;
+mod plan_socket;
 mod refusals;
 mod remedies;
 mod search_path;
@@ -23,6 +25,7 @@ use rustix::net::{RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, recvmsg}
 use serde::{Deserialize, Serialize};
 use troupe_protocol::server::SandboxSupport;
 
+pub use confinement::{ConfinedLaunch, ConfinedProcess, Confiner};
 pub use copy::copy_missing;
 pub use enter::{restrict_to_streams, serve};
 pub use launcher::{Launch, Launcher, RunningSandbox};
@@ -49,10 +52,8 @@ struct SandboxPlan {
     proxy_port: Option<u16>,
 }
 
-impl SandboxPlan {
-    fn line(&self) -> io::Result<Vec<u8>> {
-        Ok([serde_json::to_vec(self)?, vec![b'\n']].concat())
-    }
+fn plan_line(plan: &impl Serialize) -> io::Result<Vec<u8>> {
+    Ok([serde_json::to_vec(plan)?, vec![b'\n']].concat())
 }
 
 /// The first byte, and the sockets that come with it.

@@ -22,6 +22,8 @@ pub struct ConnectOptions {
     /// The names of the client's headers that the server gets.
     pub pass_headers: Vec<String>,
     pub sandbox: Option<Sandbox>,
+    /// Whether a process without a sandbox may reach the node's secrets.
+    pub unconfined: bool,
     pub file_persistence: FilePersistence,
     pub libraries: Libraries,
     pub test_files: TestFiles,
@@ -132,6 +134,7 @@ impl ConnectOptions {
             ca_certificate: operation.ca_certificate.clone(),
             pass_headers: operation.pass_headers.clone(),
             sandbox: operation.sandbox.clone(),
+            unconfined: operation.unconfined,
             file_persistence: FilePersistence::Nothing,
             libraries: operation.libraries,
             test_files: TestFiles::default(),

@@ -9,6 +9,10 @@ const PACKAGE_TOOLS: [&str; 24] = [
     "bun", "bunx", "cargo", "deno", "dnx", "docker", "dotnet", "go", "jbang", "mcpb", "mvn", "nerdctl",
     "nix", "npm", "npx", "pip", "pipx", "pnpm", "pnpx", "podman", "poetry", "uv", "uvx", "yarn",
 ];
+/// A program that can use the socket of a container engine can leave any sandbox.
+pub const CONTAINER_TOOLS: [&str; 3] = ["docker", "nerdctl", "podman"];
+/// Programs whose arguments name the program that they start.
+const WRAPPERS: [&str; 4] = ["bash", "env", "sh", "zsh"];
 /// Beginnings of the names of a server's variables that its installation gets.
 const TOOL_VARIABLES: [&str; 2] = ["NPM_", "UV_"];
 
@@ -30,6 +34,15 @@ pub fn install_hint(program: &str) -> Option<&'static str> {
 pub fn installs_packages(command: &str, args: &[String]) -> bool {
     let words = args.iter().flat_map(|arg| arg.split_whitespace());
     std::iter::once(command).chain(words).any(is_package_tool)
+}
+
+/// The container tool that a command line starts, even through a shell: `sh -c "docker run …"`.
+pub fn container_tool(command: &str, args: &[String]) -> Option<&'static str> {
+    let is_program = |word: &str, name: &str| Path::new(word).ends_with(name);
+    let is_wrapper = WRAPPERS.iter().any(|wrapper| is_program(command, wrapper));
+    let wrapped = args.iter().filter(|_| is_wrapper).flat_map(|arg| arg.split_whitespace());
+    let mut programs = std::iter::once(command).chain(wrapped);
+    programs.find_map(|word| CONTAINER_TOOLS.into_iter().find(|tool| is_program(word, tool)))
 }
 
 /// Whether the installation gets a server's variable of this name.

@@ -26,7 +26,7 @@ pub(super) async fn versions(node: &Node) -> String {
 }
 
 async fn add(node: &Node, line: &str) -> String {
-    printed(node, &format!("server add --sandbox --require-online {line}")).await
+    printed(node, &format!("server add --sandbox {line}")).await
 }
 
 async fn apply(node: &Node, option: &str, text: &str) -> String {
@@ -146,10 +146,9 @@ async fn an_installation_counts_only_after_an_answer_and_a_mirror_may_lack_dates
     };
     release_library("1.0.0", BROKEN).await;
     let node = registries.node().start().await;
-    assert_has(
-        &printed(&node, "server add notes --sandbox -- uvx notes").await,
-        &["offline", "this version is broken"],
-    );
+    let added = run(&node, "server add notes --sandbox -- uvx notes").await;
+    assert_eq!(added.code, Some(1), "{added:?}");
+    assert_has(&added.stdout, &["offline", "this version is broken"]);
     release_library("1.0.1", "").await;
     printed(&node, "server restart notes").await;
     assert_eq!(versions(&node).await, "notes 1.0.0, library 1.0.1");

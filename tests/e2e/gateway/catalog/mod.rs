@@ -1,5 +1,6 @@
 //! Catalogues, and how their servers run: in a sandbox, and only on demand.
 
+mod confinement;
 mod costs;
 mod following;
 mod idle;

@@ -139,9 +139,18 @@ async fn a_version_that_loses_the_data_is_undone_however_it_came() {
     registries
         .release("notes", "3.0.0", 20, &[MIGRATES_HOME, BROKEN].concat())
         .await;
+    let holder = &cluster.nodes[cluster.node_of("notes").await];
+    let refused = run(holder, "server set notes -- uvx notes==3.0.0").await.failed();
+    assert_has(&refused, &["has its former command"]);
+    assert_eq!(versions(node).await, "notes 1.0.0, library 1.0.0");
+    assert_eq!(call(node, "notes", "read", "~/old").await.unwrap(), "written");
+    // Another node cannot restore the files.
+    let refused = run(node, "server set notes -- uvx notes==3.0.0").await.failed();
+    assert_has(&refused, &["has its former command", UNDO]);
+    assert_undo_brings_back_the_data(node).await;
     for version in ["3.0.0", "9.0.0"] {
-        let output = printed(node, &format!("server set notes -- uvx notes=={version}")).await;
-        assert_has(&output, &["offline", UNDO]);
+        let output = printed(node, &format!("server set notes --wait 0 -- uvx notes=={version}")).await;
+        assert_has(&output, &[UNDO]);
         assert_has(
             &status_with_outage(node, "notes").await,
             &["Undo the change", UNDO],
@@ -189,7 +198,7 @@ async fn npm_is_asked_for_its_latest_version_and_other_servers_are_named() {
     let node = registries.node().start().await;
     printed(
         &node,
-        "server add notes --sandbox --require-online -- npx -y notes",
+        "server add notes --sandbox -- npx -y notes",
     )
     .await;
     printed(&node, "server add free --disabled -- npx -y notes@1.0.0").await;
@@ -218,7 +227,7 @@ async fn npm_is_asked_for_its_latest_version_and_other_servers_are_named() {
         &["notes@2.1.0", "younger than", "to return to 2.0.0"],
     );
     let own_registry = format!("NPM_CONFIG_REGISTRY={}/absent/", registries.api.base);
-    printed(&node, &format!("server set notes --env {own_registry}")).await;
+    printed(&node, &format!("server set notes --wait 0 --env {own_registry}")).await;
     assert_has(
         &printed(&node, "catalog outdated").await,
         &["notes: not checked", "did not answer"],
@@ -235,8 +244,9 @@ async fn without_namespaces_the_remedies_come_before_the_download() {
         "TROUPE_UPSTREAM_SANDBOX_PROXY=true",
     ];
     assert_has(&run(&node, "catalog install context7").await.failed(), &remedies);
-    let added = printed(&node, "server add docs --allow-host example.com -- npx -y absent").await;
-    assert_has(&added, &remedies);
+    let added = run(&node, "server add docs --allow-host example.com -- npx -y absent").await;
+    assert_eq!(added.code, Some(1), "{added:?}");
+    assert_has(&(added.stdout + &added.stderr), &remedies);
     assert!(!node.data().join("servers/docs/packages").exists());
     let status = status_with_outage(&node, "docs").await;
     assert_has(&status, &["Check the sandbox: run `troupe doctor`"]);
@@ -279,7 +289,7 @@ async fn the_remedy_for_another_node_without_namespaces_is_its_doctor() {
     let node = &cluster.nodes[0];
     printed(
         node,
-        "server add docs --on node-1 --allow-host 127.0.0.1:9 -- npx -y absent",
+        "server add docs --wait 0 --on node-1 --allow-host 127.0.0.1:9 -- npx -y absent",
     )
     .await;
     let operator = run(node, "key add watch --role operator").await.ok();
@@ -342,7 +352,7 @@ async fn a_sandbox_does_not_hide_the_data_that_an_existing_secret_names() {
     ] {
         let refused = run(
             &node,
-            &format!("server add graph --sandbox --require-online {rest}"),
+            &format!("server add graph --sandbox {rest}"),
         )
         .await;
         let text = refused.stdout + &refused.stderr;

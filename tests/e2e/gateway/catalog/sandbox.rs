@@ -371,7 +371,7 @@ async fn a_permission_that_cannot_be_given_is_refused() {
         ),
         ("url", "--allow-host https://example.com/", "use HOST, HOST:PORT"),
     ] {
-        let line = format!("server add {name} {options} --require-online -- python3 {REACHING}");
+        let line = format!("server add {name} {options} -- python3 {REACHING}");
         let printed = run(&node, &line).await;
         assert_has(&(printed.stdout.clone() + &printed.failed()), &[reason]);
     }

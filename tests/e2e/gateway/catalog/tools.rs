@@ -106,7 +106,7 @@ impl Company {
     async fn assert_refused(&self, line: &str, parts: &[&str]) {
         let printed = run(
             &self.node,
-            &format!("server add --sandbox --require-online {line}"),
+            &format!("server add --sandbox {line}"),
         )
         .await;
         assert_has(&(printed.stdout.clone() + &printed.failed()), parts);

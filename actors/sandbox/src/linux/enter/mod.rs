@@ -1,6 +1,8 @@
 //! The new process restricts itself, and becomes or starts the program. It has one thread, as a new user namespace requires.
 
 mod access;
+mod confinement;
+mod covers;
 mod mounts;
 mod namespaces;
 mod processes;
@@ -17,6 +19,7 @@ use std::process::{Command, ExitCode};
 use nix::sched::CloneFlags;
 use rustix::net::{SendAncillaryBuffer, SendAncillaryMessage, SendFlags, sendmsg};
 use rustix::thread::{CapabilitySet, CapabilitySets, set_capabilities};
+use serde::de::DeserializeOwned;
 use troupe_protocol::server::SandboxSupport;
 
 use super::paths::SandboxPaths;
@@ -32,6 +35,9 @@ pub fn serve(socket: &str) -> ExitCode {
     let Ok(node) = address.and_then(|address| UnixStream::connect_addr(&address)) else {
         return ExitCode::FAILURE;
     };
+    if socket.starts_with(super::confinement::SOCKET_PREFIX) {
+        return report(&node, confinement::follow_plan(&node));
+    }
     report(&node, follow_plan(&node))
 }
 
@@ -43,7 +49,7 @@ fn report(mut node: &UnixStream, outcome: Result<ExitCode, String>) -> ExitCode 
     })
 }
 
-fn read_plan(sender: &UnixStream) -> Result<SandboxPlan, String> {
+fn read_plan<P: DeserializeOwned>(sender: &UnixStream) -> Result<P, String> {
     let mut line = String::new();
     BufReader::new(sender)
         .read_line(&mut line)
@@ -52,7 +58,7 @@ fn read_plan(sender: &UnixStream) -> Result<SandboxPlan, String> {
 }
 
 fn follow_plan(node: &UnixStream) -> Result<ExitCode, String> {
-    let plan = read_plan(node)?;
+    let plan: SandboxPlan = read_plan(node)?;
     if plan.support.has_own_processes {
         return processes::run(&plan, node);
     }

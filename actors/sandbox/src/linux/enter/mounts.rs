@@ -154,7 +154,7 @@ fn in_new_root(path: &Path) -> io::Result<PathBuf> {
 }
 
 /// A user namespace has to keep the restrictions of a mount.
-fn make_read_only(target: &Path) -> io::Result<()> {
+pub(super) fn make_read_only(target: &Path) -> io::Result<()> {
     let before = statvfs(target)?.f_flag;
     let mut flags = MountFlags::BIND | MountFlags::RDONLY | MountFlags::NOSUID;
     flags.set(MountFlags::NODEV, before.contains(StatVfsMountFlags::NODEV));

@@ -20,7 +20,7 @@ use rustix::process::{self, DumpableBehavior, Resource, Rlimit, WaitOptions};
 use rustix::thread::{capabilities, configure_capability_in_ambient_set, set_capabilities};
 
 use super::{namespaces, pass, read_plan, report, restrict};
-use crate::linux::{ErrorContext, SandboxPlan, receive};
+use crate::linux::{ErrorContext, SandboxPlan, plan_line, receive};
 use crate::{COMMAND, OWN_PROGRAM};
 
 /// The argument of the hidden command for an init, whose input is a socket to its parent.
@@ -42,7 +42,7 @@ pub(super) fn run(plan: &SandboxPlan, node: &UnixStream) -> Result<ExitCode, Str
     terminate.thread_block().doing("block signals")?;
     pass(&channel, &[node.as_fd(), io::stdin().as_fd()])?;
     channel
-        .write_all(&plan.line().doing("write the plan")?)
+        .write_all(&plan_line(plan).doing("write the plan")?)
         .doing("send the plan")?;
     release_streams()?;
 

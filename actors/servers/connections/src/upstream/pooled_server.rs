@@ -64,6 +64,7 @@ mod activity;
 pub(in crate::upstream) mod busy;
 pub(super) mod circuit;
 mod config;
+mod exposure;
 mod files;
 mod handshake;
 pub(in crate::upstream) mod idle_stop;

@@ -60,6 +60,7 @@ impl ProcessesByServer {
             starts: tokio::sync::RwLock::default(),
             calls_by_home: Mutex::default(),
             watches_writes: AtomicBool::new(false),
+            has_other_callers: AtomicBool::new(false),
             killed_at: Mutex::default(),
         });
         by_server.retain(|_, known| known.strong_count() > 0);
@@ -77,6 +78,8 @@ pub struct ServerProcesses {
     /// By the end of the home's name.
     calls_by_home: Mutex<HashMap<String, Weak<RunningCalls>>>,
     watches_writes: AtomicBool,
+    /// Whether somebody else than an administrator has called, so that each further process is confined.
+    pub(in crate::upstream) has_other_callers: AtomicBool,
     killed_at: Mutex<Option<Instant>>,
 }
 

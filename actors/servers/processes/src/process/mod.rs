@@ -12,10 +12,9 @@ use process_wrap::tokio::{ChildWrapper, CommandWrap};
 use secrecy::{ExposeSecret, SecretString};
 use tokio::process::{ChildStderr, ChildStdin, ChildStdout, Command};
 use troupe_outbound::on_path;
-use troupe_outbound::programs::installs_packages;
 use troupe_protocol::sandbox::{INSTALLATION_FAILED, SANDBOX_FAILED};
+use troupe_sandbox::ConfinedProgram;
 
-use super::environment::inherited;
 use crate::process::orphans::{OrphanGuard, RecordGuard};
 
 #[cfg(unix)]
@@ -83,29 +82,14 @@ pub struct Pipes {
     pub stderr: ChildStderr,
 }
 
-/// Starts a program, never through a shell.
-pub fn spawn(
-    command: &str,
-    args: &[String],
-    cwd: Option<&str>,
-    env: &BTreeMap<String, SecretString>,
-) -> Result<(ProcessTree, Pipes), SpawnError> {
-    let refused = |reason: String| SpawnError::refused(command, reason);
-    if let Some(cwd) = cwd.filter(|cwd| !Path::new(cwd).is_dir()) {
-        return Err(refused(format!(
-            "its working directory {cwd} does not exist on this node"
-        )));
-    }
-    let program = find(command, cwd, env)?;
-    let spawned = spawn_with_empty_env(&program, |process| {
-        process.envs(inherited(installs_packages(command, args), std::env::vars_os()));
-        process.envs(env.iter().map(|(name, value)| (name, value.expose_secret())));
-        if let Some(cwd) = cwd {
+/// Starts a program with all rights of the node's user, never through a shell.
+pub fn spawn(program: &ConfinedProgram) -> Result<(ProcessTree, Pipes), String> {
+    spawn_with_empty_env(&program.path, |process| {
+        if let Some(cwd) = &program.cwd {
             process.current_dir(cwd);
         }
-        process.args(args)
-    });
-    spawned.map_err(refused)
+        process.envs(program.env.iter().cloned()).args(&program.args)
+    })
 }
 
 /// Starts a program with pipes, and without any variable but those that `configure` sets.
@@ -383,7 +367,7 @@ mod tests {
     #[tokio::test]
     async fn a_process_has_no_more_than_it_is_given() {
         let args = ["-c", "read go; ulimit -n; ulimit -v"].map(str::to_owned);
-        let (tree, pipes) = spawn("sh", &args, None, &BTreeMap::new()).unwrap();
+        let (tree, pipes) = spawn_with_empty_env(Path::new("/bin/sh"), |shell| shell.args(args)).unwrap();
         let limits = ProcessLimits {
             address_space_bytes_max: Some(1 << 30),
             open_files_max: Some(64),

@@ -20,6 +20,7 @@ use troupe_protocol::{
 };
 use troupe_setup::{Finding, Findings};
 
+use super::confinement;
 use crate::state::ApiState;
 
 const SHOWN_MAX: usize = 10;
@@ -102,6 +103,10 @@ pub(crate) async fn name_new(State(state): State<ApiState>, request: Request, ne
         Some(caller) => current(&state, &caller.principal).await,
         None => None,
     };
+    let mut unconsented = Vec::new();
+    if before.is_some() {
+        unconsented = confinement::warnings(&state).await;
+    }
     let mut response = next.run(request).await;
     let cautions = response.extensions_mut().remove::<ChangeWarnings>();
     let mut texts = cautions.map(|cautions| cautions.0).unwrap_or_default();
@@ -109,6 +114,9 @@ pub(crate) async fn name_new(State(state): State<ApiState>, request: Request, ne
         && let Some((caller, before)) = caller.zip(before)
         && let Some(after) = current(&state, &caller.principal).await
     {
+        let is_new = |warning: &Warning| unconsented.iter().all(|known| known.subject != warning.subject);
+        let refusing = confinement::warnings(&state).await.into_iter().filter(is_new);
+        texts.extend(refusing.map(|warning| warning.text));
         let new = after.iter().filter(|(key, _)| !before.contains_key(*key));
         let mut new = by_severity(new.map(|(_, finding)| finding));
         // The body has the warnings about the items.

@@ -1,6 +1,7 @@
 //! The status of the node.
 
 pub(crate) mod cluster;
+mod confinement;
 pub(crate) mod descendant_keys;
 pub(crate) mod findings;
 pub(crate) mod offers;
@@ -74,6 +75,7 @@ pub(crate) async fn warnings_for(state: &ApiState, principal: &Principal) -> Vec
     let (settings, balance) = tokio::join!(settings::warning(state), state.placement.balance_note());
     warnings.extend(settings);
     warnings.extend(balance);
+    warnings.extend(confinement::warnings(state).await);
     let mut found = syncs::warnings(state, principal);
     found.extend(warnings.into_iter().map(Attention::from));
     found

@@ -5,7 +5,9 @@ use axum::extract::State;
 use troupe_edge::Caller;
 use troupe_protocol::api::UpgradeStep;
 use troupe_protocol::cluster::ClusterFormat;
+use troupe_protocol::guard::{GuardAction, GuardPlace};
 use troupe_protocol::server::ServerEntry;
+use troupe_protocol::server::manifest::{META_IMPORTED_FILE, META_IMPORTED_VALUES};
 
 use crate::state::ApiState;
 
@@ -41,6 +43,71 @@ pub(super) async fn list_upgrade_steps(State(state): State<ApiState>, _: Caller)
             &|entry| entry.operation.sandbox.is_none() && is_spread(entry),
         ),
     ];
+    steps.push(guard_step(&state));
+    steps.push(import_step(&state));
+    if state.cluster.membership().format() < ClusterFormat::V7 {
+        steps.push(UpgradeStep {
+            from: ClusterFormat::OLDEST_PEER.first_release(),
+            text: "these servers stay open to every user, but a new server serves only administrators and their clients; add it \
+                   with `--share CALLERS`, or run `troupe access default open`"
+                .to_owned(),
+            objects: state.access.policy().load().access_default().open_servers.clone(),
+        });
+        let concerned = super::confinement::lacking_consent(&state).await;
+        steps.push(UpgradeStep {
+            from: ClusterFormat::OLDEST_PEER.first_release(),
+            text: "these commands can read the node's secrets, so upgraded nodes let only administrators call them; to let \
+                   others go on, run `troupe server set NAME --unconfined` at an upgraded node"
+                .to_owned(),
+            objects: concerned.into_iter().map(|(name, _)| name.to_string()).collect(),
+        });
+    }
+    let files = state.upstreams.local_servers().server_files();
+    if files.is_some_and(|files| files.home.is_data_folder()) {
+        steps.push(UpgradeStep {
+            from: ClusterFormat::OLDEST_PEER.first_release(),
+            text: "the commands of this node have its data folder as their home; once all nodes are upgraded, they restart, and \
+                   their files move into its folder `home`"
+                .to_owned(),
+            objects: vec![state.node_name.to_string()],
+        });
+    }
     steps.retain(|step| !step.objects.is_empty());
     Json(steps)
+}
+
+/// An import in the web UI names no file either, so the step ends with the upgrade.
+fn import_step(state: &ApiState) -> UpgradeStep {
+    let is_upgrading = state.cluster.membership().format() < ClusterFormat::V7;
+    let view = state.registry.view();
+    let concerned = view.entries().filter(|entry| {
+        let meta = &entry.manifest.meta;
+        is_upgrading && meta.contains_key(META_IMPORTED_VALUES) && !meta.contains_key(META_IMPORTED_FILE)
+    });
+    UpgradeStep {
+        from: ClusterFormat::OLDEST_PEER.first_release(),
+        text: "these servers were imported from an unknown file, so an import changes them only with `--replace NAME`; to \
+               avoid that, import the unchanged file once at an upgraded node"
+            .to_owned(),
+        objects: concerned.map(|entry| entry.name.to_string()).collect(),
+    }
+}
+
+/// A stored guard does not tell which release has set it, so the step ends with the upgrade.
+fn guard_step(state: &ApiState) -> UpgradeStep {
+    let is_upgrading = state.cluster.membership().format() < ClusterFormat::V7;
+    let concerned = state.guards.list().into_iter().filter(|guard| {
+        let definition = &guard.definition;
+        is_upgrading
+            && !definition.find.is_empty()
+            && definition.action == GuardAction::MaskResults
+            && (definition.places.is_empty() || definition.places.contains(&GuardPlace::Arguments))
+    });
+    UpgradeStep {
+        from: ClusterFormat::OLDEST_PEER.first_release(),
+        text: "these guards refuse the arguments that they have masked; to have tools get the masks again, run `troupe guard set \
+               NAME --action mask`"
+            .to_owned(),
+        objects: concerned.map(|guard| guard.name).collect(),
+    }
 }

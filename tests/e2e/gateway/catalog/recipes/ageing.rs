@@ -46,7 +46,7 @@ async fn python_servers_from_before_version_2_of_the_sdk_answer_without_an_optio
             "presentation_1",
         ),
     ] {
-        let add = format!("server add {name} --sandbox --require-online --wait-ms 300000 -- uvx {package}");
+        let add = format!("server add {name} --sandbox --wait-ms 300000 -- uvx {package}");
         assert_has(&printed(&node, &add).await, &["crashed with newer ones"]);
         assert_has(
             &node.call_tool(name, tool, arguments).await.to_string(),

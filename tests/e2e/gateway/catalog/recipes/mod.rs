@@ -5,11 +5,13 @@
 //! # Layout
 //! - here: the tests; `cases`: the inputs and calls of each recipe; `fixtures`: the files and listeners that they name
 //! - `ageing`: older versions of real servers, and newer tools; `pasted`: the same packages as their READMEs configure them
+//! - `confined`: these forms without a sandbox, in an empty home
 //! - `browser`: a browser's files, and its page as the screen
 
 mod ageing;
 mod browser;
 mod cases;
+mod confined;
 mod fixtures;
 mod pasted;
 
@@ -85,7 +87,7 @@ async fn install(node: &Node, case: &Case, fixtures: &Fixtures) {
     let manifest = manifest_of(node, case.name).await;
     // In a cluster, the server's node installs the package again after the test.
     let mut line = format!(
-        "catalog install {0} --name {0} --require-online --wait-ms 300000",
+        "catalog install {0} --name {0} --wait-ms 300000",
         case.name
     );
     for host in manifest.recipe().unwrap().permissions.allow_hosts {
@@ -262,7 +264,7 @@ async fn without_the_sandbox_recipes_keep_their_data_in_a_folder_of_the_node() {
             return;
         };
         let line = format!(
-            "catalog install {0} --name {0} --no-sandbox --require-online --wait 5m",
+            "catalog install {0} --name {0} --no-sandbox --wait 5m",
             case.name
         );
         assert_has(
@@ -287,7 +289,7 @@ async fn the_graph_of_memory_outlasts_an_upgrade_without_the_sandbox() {
     };
     printed(
         &node,
-        "catalog install memory --no-sandbox --require-online --wait 5m",
+        "catalog install memory --no-sandbox --wait 5m",
     )
     .await;
     // The catalogue has one version, so a setup gives the server that of an earlier release.

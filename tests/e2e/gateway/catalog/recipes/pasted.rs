@@ -77,9 +77,15 @@ const MARKITDOWN: &[Step] = &[Step::Call(
     "Open on Mondays.",
 )];
 
+/// The entry of a client's file, disabled.
+pub fn readme_entry(name: &str, fixtures: &Fixtures) -> Value {
+    let (.., line) = READMES.iter().find(|(own, ..)| *own == name).unwrap();
+    entry_of(&fixtures.fill(line))
+}
+
 pub async fn assert_answers(case: &Case) {
     let name = case.name;
-    let (_, follow_up, line) = READMES.iter().find(|(own, ..)| *own == name).unwrap();
+    let (_, follow_up, _) = READMES.iter().find(|(own, ..)| *own == name).unwrap();
     let Some((fixtures, node_js)) = Fixtures::start(case).await.zip(parts::node_js()) else {
         return;
     };
@@ -93,7 +99,7 @@ pub async fn assert_answers(case: &Case) {
     }
     let mut node = options.start().await;
     let file = node.scratch().join("mcp.json");
-    let servers = json!({ "mcpServers": { name: entry_of(&fixtures.fill(line)) } });
+    let servers = json!({ "mcpServers": { name: readme_entry(name, &fixtures) } });
     fs::write(&file, servers.to_string()).unwrap();
     let output = printed(&node, &format!("server import --sandbox {}", file.display())).await;
     assert_eq!(
@@ -116,7 +122,7 @@ pub async fn assert_answers(case: &Case) {
         )
         .await;
     }
-    printed(&node, &format!("server enable {name} --require-online --wait 5m")).await;
+    printed(&node, &format!("server enable {name} --wait 5m")).await;
     let steps = if name == "markitdown" {
         MARKITDOWN
     } else {

@@ -491,6 +491,14 @@ impl Actor for UpstreamActor {
                 self.pooled_server.note_newer_era_needed();
                 reply.send(());
             }
+            UpstreamMessage::ConfinementNeeded(id, reply) => {
+                if self.current(id).is_some() {
+                    let note = "restarting without access to the node's secrets: other people than administrators call now";
+                    self.pooled_server.log.note(note);
+                    self.reconnect(ctx);
+                }
+                reply.send(());
+            }
             UpstreamMessage::SecretsChanged => {
                 if self.lifecycle.phase() != ConnectionPhase::Idle {
                     ctx.spawn_to_self("read the secrets again", self.reading_secrets());

@@ -38,6 +38,7 @@ pub(super) async fn run(
     let transport = pooled_server.transport_to_connect();
     let startup = pooled_server.startup(&transport);
     let deadline = Deadline::within(startup.timeout.duration());
+    let callers = pooled_server.callers();
     let mut dependencies = ConnectionDependencies {
         calls: Arc::clone(&pooled_server.calls),
         log: Arc::clone(&pooled_server.log),
@@ -48,6 +49,7 @@ pub(super) async fn run(
         identity: pooled_server.connection_key.identity.clone(),
         session: None,
         options: pooled_server.config.options.lock().clone(),
+        callers,
         startup: Arc::new(startup),
         processes: Some(Arc::clone(&pooled_server.processes)),
         install_attempt: InstallAttempt {

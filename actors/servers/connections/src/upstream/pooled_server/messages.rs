@@ -35,6 +35,8 @@ pub(in crate::upstream) enum UpstreamMessage {
     Reconfigured(Transport),
     /// A call has failed because the process uses the older era.
     NewerEraNeeded(Reply<()>),
+    /// Somebody else than an administrator is about to call the process of this connection, which can read the node's secrets.
+    ConfinementNeeded(u64, Reply<()>),
     /// Secrets that the transport refers to have changed.
     SecretsChanged,
     /// Fingerprint of the current secrets; `None` if one is missing.

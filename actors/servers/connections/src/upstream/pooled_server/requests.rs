@@ -312,6 +312,13 @@ impl PooledServer {
                     Err(error) => return (CallOutcome::Nothing, Err(error)),
                 },
             };
+            if let Some(exposure) = self.exposure_to(&connection, id, method) {
+                let what = outgoing.name.unwrap_or(method);
+                match boxed(|| self.end_exposure(&connection, exposure, what, outgoing.deadline)).await {
+                    Ok(()) => continue,
+                    Err(error) => return (CallOutcome::Nothing, Err(error)),
+                }
+            }
             if let Some(roots) = &self.calls.roots {
                 // Boxed: few calls need it, and it would make the future of every call larger.
                 let giving: BoxFuture<'_, bool> = Box::pin(give_roots(roots, &connection, &self.calls));
@@ -379,26 +386,35 @@ impl PooledServer {
                     return (CallOutcome::Works, Ok(reply));
                 }
                 Err(TransportFailure::NotSent(_)) if connection.connection_context.is_gone() => {}
-                Err(failure) => {
-                    if failure.is_unauthorized()
-                        && self.is_without_account()
-                        && matches!(method, method::PING | method::DISCOVER)
-                    {
-                        // The next attempt to connect finds that only people with accounts are served, which is no outage.
-                        connection
-                            .connection_context
-                            .lost("the server now requires an account");
-                    }
-                    let outcome = CallOutcome::of(&failure);
-                    let error = as_login(self, failure).into_error(&self.name, method);
-                    let mut error = self.masked(error);
-                    if let UpstreamError::Died { retryable, .. } = &mut error {
-                        *retryable = boxed(|| self.is_repeatable(outgoing)).await;
-                    }
-                    return (outcome, Err(error));
-                }
+                Err(failure) => return boxed(|| self.report_failure(failure, &connection, outgoing)).await,
             }
         }
+    }
+
+    /// What a failure of the transport means for the circuit, and for the caller.
+    async fn report_failure(
+        self: &Arc<Self>,
+        failure: TransportFailure,
+        connection: &Connection,
+        outgoing: &OutgoingRequest<'_>,
+    ) -> (CallOutcome, Result<RawReply, UpstreamError>) {
+        let method = outgoing.method;
+        if failure.is_unauthorized()
+            && self.is_without_account()
+            && matches!(method, method::PING | method::DISCOVER)
+        {
+            // The next attempt to connect finds that only people with accounts are served, which is no outage.
+            connection
+                .connection_context
+                .lost("the server now requires an account");
+        }
+        let outcome = CallOutcome::of(&failure);
+        let error = as_login(self, failure).into_error(&self.name, method);
+        let mut error = self.masked(error);
+        if let UpstreamError::Died { retryable, .. } = &mut error {
+            *retryable = self.is_repeatable(outgoing).await;
+        }
+        (outcome, Err(error))
     }
 
     /// The refusal of a window's tool call at a server that lacks its roots, and would work in another folder.

@@ -12,6 +12,7 @@ use tokio_util::task::AbortOnDropHandle;
 use troupe_outbound::caller_name::CallerHeaders;
 use troupe_outbound::{BuiltinServer, LocalCall};
 use troupe_policy::{CALLS, is_tool_error};
+use troupe_processes::confined::Exposure;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{ClientCapabilities, Era, method};
 use troupe_protocol::trace::TraceParent;
@@ -265,6 +266,17 @@ impl Connection {
     pub fn refusals(&self) -> Option<&Refusals> {
         match &self.link {
             TransportLink::Stdio(link) => link.refusals.as_deref(),
+            TransportLink::Http(_)
+            | TransportLink::Sse(_)
+            | TransportLink::Local(_)
+            | TransportLink::Dormant(_) => None,
+        }
+    }
+
+    /// Why the process can read the node's secrets, unless an administrator has consented.
+    pub fn exposure(&self) -> Option<&Exposure> {
+        match &self.link {
+            TransportLink::Stdio(link) => link.exposure.as_ref(),
             TransportLink::Http(_)
             | TransportLink::Sse(_)
             | TransportLink::Local(_)

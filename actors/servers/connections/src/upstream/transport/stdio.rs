@@ -43,6 +43,7 @@ pub(in crate::upstream) mod preparation;
 pub(in crate::upstream) mod sandboxed;
 
 use troupe_processes::CommandLine;
+use troupe_processes::confined::{self, Exposure, Protection};
 use troupe_processes::process::{GroupSignal, Pipes, ProcessTree, SpawnError, input_read};
 use troupe_processes::single_process::{ProcessPermit, RunningProcess};
 
@@ -76,6 +77,7 @@ pub(in crate::upstream) struct StdioLink {
     pub sandbox: Option<SandboxSupport>,
     pub refusals: Option<Arc<Refusals>>,
     pub confirmation: Option<Arc<InstallConfirmation>>,
+    pub exposure: Option<Exposure>,
 }
 
 impl StdioLink {
@@ -118,21 +120,26 @@ impl StdioLink {
         let bundle = bundled.as_ref().map(|bundled| bundled.folder.as_str());
         let cwd = cwd.as_deref().or(bundle);
         connection_context.log.begin_phase(&format!("starting {command}"));
-        let (mut tree, pipes, confinement) = match &dependencies.options.sandbox {
-            Some(allowed) => {
-                let line = CommandLine {
-                    command,
-                    args,
-                    cwd,
-                    env,
-                    bundle,
-                };
-                let (tree, pipes, confinement) =
-                    Box::pin(sandboxed::spawn(&line, allowed, dependencies)).await?;
-                (tree, pipes, Some(confinement))
-            }
-            None => process::spawn(command, args, cwd, env).map(|(tree, pipes)| (tree, pipes, None))?,
+        let line = CommandLine {
+            command,
+            args,
+            cwd,
+            env,
+            bundle,
         };
+        let mut confinement = None;
+        let (mut tree, pipes, protection) = match &dependencies.options.sandbox {
+            Some(allowed) => {
+                let (tree, pipes, held) = Box::pin(sandboxed::spawn(&line, allowed, dependencies)).await?;
+                confinement = Some(held);
+                (tree, pipes, Protection::default())
+            }
+            None => {
+                let files = settings.server_files.as_deref();
+                Box::pin(confined::start(server, &line, dependencies.callers, files)).await?
+            }
+        };
+        let exposure = protection.exposure.clone();
         let confined = confinement.as_ref().map(|confinement| &confinement.running);
         let (sandbox, refusals) = confined.map(|own| (own.support(), own.refusals())).unzip();
         let confirmation = confinement.as_ref().and_then(Confinement::confirmation);
@@ -163,6 +170,7 @@ impl StdioLink {
             startup: Arc::clone(startup),
             permit: permit.clone(),
             confinement,
+            protection,
             _of_server: of_server,
             _running: running,
         };
@@ -179,6 +187,7 @@ impl StdioLink {
             sandbox,
             refusals,
             confirmation,
+            exposure,
         })
     }
 
@@ -306,6 +315,7 @@ struct ProcessIo {
     startup: Arc<Startup>,
     permit: ProcessPermit,
     confinement: Option<Confinement>,
+    protection: Protection,
     /// Dropped last, after the process has ended.
     _of_server: Option<(RunningProcess, Arc<ServerProcesses>)>,
     _running: RunningProcess,
@@ -331,13 +341,15 @@ impl ProcessIo {
             // The end of this block drops the process's input and the queue, which closes both.
             let reading = self.read(stdout);
             let writing = self.write(stdin, lines);
+            let exposed = self.protection.lost(tree.id());
             let ended = tree.ended();
-            tokio::pin!(reading, writing, ended);
+            tokio::pin!(reading, writing, ended, exposed);
             loop {
                 tokio::select! {
                     reason = &mut reading => break reason,
                     reason = &mut writing => break reason,
                     reason = &mut ended => break reason,
+                    reason = &mut exposed => break reason,
                     () = self.stop.cancelled() => break "the connection was closed".to_owned(),
                     () = &mut errors, if errors_open => errors_open = false,
                 }

@@ -1,11 +1,13 @@
 //! What the sandboxes of servers have refused, for administrators.
 
+use troupe_processes::confined::{self, ConfinementObstacle};
 use troupe_protocol::access::Principal;
-use troupe_protocol::sandbox::SandboxRefusal;
+use troupe_protocol::sandbox::{Restriction, SandboxRefusal};
 use troupe_protocol::server::Sandbox;
 use troupe_protocol::server::SandboxSupport;
 use troupe_protocol::server::ServerName;
 use troupe_runtime::OpaqueArc;
+use troupe_sandbox::ConfinementMeans;
 
 use crate::upstream::pool::UpstreamConnectionPool;
 use crate::upstream::pooled_server::refusals::with_remedy;
@@ -39,6 +41,17 @@ impl ServerSandboxes<'_> {
             }
         }
         current
+    }
+
+    /// Why this node cannot keep its secrets from a command without a sandbox.
+    pub async fn confinement_obstacle(self, command: &str) -> Option<ConfinementObstacle> {
+        confined::obstacle_of(command, self.connection_pool.settings.server_files.as_ref()?).await
+    }
+
+    /// How this node keeps its secrets from commands without a sandbox.
+    pub async fn confinement(self) -> Option<Restriction> {
+        let files = self.connection_pool.settings.server_files.as_ref()?;
+        Some(ConfinementMeans::restriction(files.launcher.confiner.means().await))
     }
 
     /// Whether a sandbox on this node can have allowed hosts.
