@@ -73,7 +73,7 @@ jobs:
           export PATH="$PWD/target/debug:$PATH" TROUPE_DATA="$RUNNER_TEMP/data"
           troupe up &
           for _ in $(seq 60); do troupe status && break; sleep 1; done
-          troupe catalog install memory --no-sandbox --require-online
+          troupe catalog install memory --no-sandbox
           troupe tool call memory read_graph | grep entities
           troupe stop
       - name: Fetch the runtime from its publisher, and load a model

@@ -190,6 +190,9 @@ codes! {
     PlanChanged = 2024, 409, "plan changed",
         "The files, the options, the access rules or the objects to change differ from those of the plan with this digest. Nothing was changed.",
         "Review a new dry run, and use its digest.";
+    ChangeTakenBack = 2025, 422, "change taken back",
+        "A working server did not start with a new command or URL. It has its former command or URL again, with its variables and headers.",
+        "Correct the command or URL; `troupe server log NAME` shows the failed start. To save it without a check, add `--wait 0`.";
 
     UpstreamUnreachable = 3001, 502, "server unreachable",
         "Troupe could not start the MCP server or connect to it, or the server rejected the request with an HTTP error. The server may still be starting.",
@@ -448,6 +451,9 @@ codes! {
     TooManyDocuments = 6104, 409, "too many documents",
         "The cluster has the maximum number of documents, or the user has used up the quota of documents or bytes.",
         "Remove documents with `troupe document remove DOCUMENT`.";
+    DocumentExists = 6105, 409, "document already exists",
+        "The collection has a document with this name and other content.",
+        "To make the file the next version of that document, use `troupe document add FILE --replace`, or `replace=true` in the API. To keep both, rename the file or choose another collection.";
 
     ActorNotFound = 7001, 404, "actor not found",
         "No actor with this ID or path runs on this node. Actors are the internal components of Troupe.",
@@ -510,8 +516,8 @@ codes! {
         "All nodes need the same cluster.stall_tolerance_ms, lease_ms and election_timeout_ms, but these values differ.",
         "Set the same values on this node as on the running nodes. To change the values of the whole cluster, stop all nodes first.";
     NodeOutOfDate = 8014, 503, "node out of date",
-        "This node has been cut off from the majority of its cluster for longer than cluster.isolation_ms_max. Access may \
-         have been withdrawn meanwhile, so the node refuses keys, sessions and tokens until it has caught up.",
+        "This node has not reached the majority of its cluster since its start, or for longer than cluster.isolation_ms_max. \
+         Access may have been withdrawn meanwhile, so the node refuses keys, sessions and tokens until it has caught up.",
         "Use another node. Administrators find the missing nodes with `troupe status`, and restart these nodes. If the nodes \
          are lost, continue with `troupe node recover`.";
     ServerStays = 8015, 409, "server cannot leave its node",

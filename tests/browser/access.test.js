@@ -19,7 +19,7 @@ before(async () => {
   browser = await launch();
   await node.addServer("time", servers.time);
   await node.addServer("everything", servers.everything);
-  await node.cli("server", "add", "broken", "--", "sh", "-c", "echo out of ink >&2; exit 3");
+  await node.cli("server", "add", "broken", "--wait", "0", "--", "sh", "-c", "echo out of ink >&2; exit 3");
   const desk = join(node.folder, "desk.json");
   const sum = { server: "everything", name: "get-sum", as: "add", fixed: { b: 40 } };
   const page = { kind: "resource", server: "everything", name: "demo://resource/static/document/features.md" };

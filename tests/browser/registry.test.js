@@ -149,6 +149,23 @@ test("a client's configuration file is imported, and its secrets are never shown
   assert.ok(!stored.includes(planted), "the browser keeps the secret");
 });
 
+test("an import replaces a server only when that is chosen", async () => {
+  const page = await loggedIn(browser, node);
+  await node.send("POST", "/api/v1/servers", { name: "db", command: "staging", enabled: false });
+  const command = async () => (await node.get("/api/v1/servers/db")).operation.transport.command;
+  const dialog = await openDialog(page);
+  await dialog.getByText("Import file").click();
+  await dialog.getByLabel("Configuration file of an MCP client, or server.json").fill(JSON.stringify({ mcpServers: { db: { command: "prod" } } }));
+  await dialog.getByRole("button", { name: "Import", exact: true }).click();
+  const replace = dialog.getByRole("button", { name: "Replace db" });
+  await replace.waitFor();
+  assert.equal(await command(), "staging");
+  await replace.click();
+  await dialog.getByText("Changed: db").waitFor();
+  assert.equal(await command(), "prod");
+  await node.send("DELETE", "/api/v1/servers/db");
+});
+
 test("the settings of a server are edited and saved", async () => {
   const page = await loggedIn(browser, node);
   await page.goto(`${node.base}/#/registry/servers/clock`);

@@ -47,7 +47,7 @@ use progress::ServerRollout;
 use serde::{Deserialize, Serialize};
 use tokio::task::JoinError;
 use troupe_catalog::Catalogs;
-use troupe_identity::access::{AccessError, AccessHandle};
+use troupe_identity::access::{AccessError, AccessHandle, StatedRights};
 use troupe_identity::issuer::Issuers;
 use troupe_limits::LimitsHandle;
 use troupe_policy::guards::GuardsHandle;
@@ -117,6 +117,8 @@ pub struct SourceRecord {
     waits_for_secrets: bool,
     /// `enabled` of a server as its file has it.
     enabled: Option<bool>,
+    /// The rights of a user as its file has them.
+    rights: Option<StatedRights>,
     former: Option<former::FormerName>,
     /// Objects with the same number come from versions of the same files.
     #[serde(default, skip_serializing_if = "is_first_lineage")]

@@ -54,7 +54,8 @@ impl SetupPlanner<'_> {
         let files = &order.files;
         let source = &order.source;
         let by = &order.by;
-        let sources = std::mem::take(&mut renamed.sources);
+        let mut sources = std::mem::take(&mut renamed.sources);
+        draft.directory.rights_in_files = crate::progress::rights_in_files(&mut sources, &draft.renames, &before);
         draft.registry.enabled_in_files = crate::progress::enabled_in_files(&sources);
         let objects = objects_of(&before);
         let former_policy = draft.directory.policy();
@@ -400,6 +401,11 @@ fn sources_after<T>(
                 draft.registry.enabled_in_files.get(&id.1).copied()
             } else {
                 None
+            },
+            rights: match other {
+                Some(other) if other.source != *source => other.rights.clone(),
+                _ if id.0 == "users" => draft.directory.rights_in_files.get(&id.1).cloned(),
+                _ => None,
             },
             former: other.and_then(|other| other.former.clone()),
             lineage: other.map_or(0, |other| other.lineage),

@@ -1,16 +1,19 @@
-//! How far setups are applied: which files of the folder, and which servers wait for secrets.
+//! How far setups are applied: which files of the folder, what their tables stated, and which servers wait for secrets.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde::{Deserialize, Serialize};
+use troupe_identity::access::StatedRights;
 use troupe_protocol::access::SecretName;
 use troupe_protocol::server::{ServerName, ServerPatch, Transport};
+use troupe_protocol::setup::Setup;
 use troupe_protocol::time::Timestamp;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::{ReplicatedTree, Store, StoreError, WriteError};
 
+use crate::references::Rename;
 use crate::{ObjectId, SetupError, Setups, SourceRecord};
 
 const APPLIED_KEY: &str = "applied";
@@ -146,4 +149,25 @@ pub(super) fn enabled_in_files(sources: &BTreeMap<ObjectId, SourceRecord>) -> BT
         Some((name.clone(), enabled?))
     });
     stated.collect()
+}
+
+/// The rights of the users as their files last had them, with the new names of groups. A removed group is left out, so that it
+/// returns with its members.
+pub(super) fn rights_in_files(
+    sources: &mut BTreeMap<ObjectId, SourceRecord>,
+    renames: &[Rename],
+    before: &Setup,
+) -> BTreeMap<String, StatedRights> {
+    let mut all = BTreeMap::new();
+    for ((_, name), record) in sources {
+        let Some(rights) = &mut record.rights else { continue };
+        for rename in renames.iter().filter(|rename| rename.table == "groups") {
+            for group in rights.groups.iter_mut().filter(|group| **group == rename.old) {
+                group.clone_from(&rename.new);
+            }
+        }
+        rights.groups.retain(|group| before.groups.contains_key(group));
+        all.insert(name.clone(), rights.clone());
+    }
+    all
 }

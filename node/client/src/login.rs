@@ -32,14 +32,7 @@ struct SavedLogin {
 }
 
 fn path() -> Option<PathBuf> {
-    let chosen = env::var_os("XDG_CONFIG_HOME")
-        .map(PathBuf::from)
-        .filter(|folder| folder.is_absolute());
-    Some(
-        chosen
-            .or_else(|| Some(env::home_dir()?.join(".config")))?
-            .join("troupe/login.json"),
-    )
+    Some(troupe_machine::login_folder()?.join("login.json"))
 }
 
 pub async fn log_in(target: &Target, args: LoginArgs, output: Output) -> Result<ExitCode, CliError> {

@@ -155,6 +155,10 @@ pub fn upstreams(
     servers: Arc<dyn ServerSource>,
 ) -> UpstreamSettings {
     let settings = &config.upstream;
+    let mut launcher = Launcher::new(OWN_PROGRAM.into(), data, settings.sandbox_proxy);
+    let mut secrets = config.secret_paths();
+    secrets.extend(troupe_machine::login_folder());
+    launcher.confiner.hide(secrets);
     UpstreamSettings {
         message_bytes_max: settings.message_bytes_max.count(),
         calls_in_flight_max: settings.calls_in_flight_max.count(),
@@ -182,7 +186,7 @@ pub fn upstreams(
         stored_sessions: Some(Arc::new(sessions)),
         server_files: Some(Arc::new(ServerFiles::new(
             data,
-            Launcher::new(OWN_PROGRAM.into(), data, settings.sandbox_proxy),
+            launcher,
             servers,
         ))),
     }

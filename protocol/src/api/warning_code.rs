@@ -47,6 +47,8 @@ warning_codes! {
         "Audit entries wait for their webhook or collector, which fails or is slow.";
     BackupFailed = "backup_failed",
         "The last scheduled backup has failed.";
+    BackupUnencrypted = "backup_unencrypted",
+        "The scheduled backups have no passphrase, so anyone can read them, and their secrets are lost with the cluster.";
     CallersRefused = "callers_refused",
         "Troupe repeatedly refuses the requests of clients for one cause, such as a key, a rule or a limit.";
     CallsDropped = "calls_dropped",
@@ -135,8 +137,8 @@ warning_codes! {
         "The node cannot reach a majority of the voters, so changes, conversations and the processes of \
          servers are stopped. The only voter of a cluster has this warning while it starts or is overloaded.";
     OutOfDate = "out_of_date",
-        "The node has been without a majority for longer than `cluster.isolation_ms_max`, and refuses keys, \
-         sessions and tokens.";
+        "The node has been without a majority since its start or for longer than `cluster.isolation_ms_max`, and refuses \
+         keys, sessions and tokens.";
     Overloaded = "overloaded",
         "An actor has rejected messages, because its mailbox was full.";
     ReplicasMissing = "replicas_missing",
@@ -163,6 +165,8 @@ warning_codes! {
         "No node matches a server's `--on`, or the server runs on a node that does not match.";
     ServerStays = "server_stays",
         "A server stays with its files on a node that drains, is down or is no longer a member.";
+    ServerUnconfined = "server_unconfined",
+        "A shared command cannot be kept from the node's secrets, so it refuses everybody but administrators.";
     ServerWaitsForSecret = "server_waits_for_secret",
         "A server is disabled, because a secret was missing when its setup was applied.";
     ServersOffline = "servers_offline",

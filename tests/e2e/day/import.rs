@@ -31,7 +31,8 @@ async fn a_configuration_of_claude_desktop_works_in_the_sandbox() {
     let printed = node
         .cli(&["server", "import", "--sandbox", file.to_str().unwrap()])
         .await;
-    let output = printed.stderr.clone() + &printed.ok();
+    assert_eq!(printed.code, Some(1), "an entry is rejected: {printed:?}");
+    let output = printed.stderr + &printed.stdout;
     for words in [
         "3 imported",
         "cannot restrict docker",

@@ -100,7 +100,7 @@ impl Server {
 
     /// Adds it to the cluster. It keeps its data in `folder`.
     pub async fn add(&self, node: &Node, folder: &Path) {
-        let mut arguments = vec!["server", "add", self.name, "--require-online"];
+        let mut arguments = vec!["server", "add", self.name];
         arguments.extend(self.options);
         let assignment;
         match &self.transport {

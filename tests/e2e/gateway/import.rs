@@ -144,10 +144,15 @@ async fn a_clients_file_is_imported_and_completed_with_the_printed_commands() {
     let file = node.scratch().join("mcp.json");
     std::fs::write(&file, format!("// team\n{{ \"servers\": {servers}, }}")).unwrap();
     let path = file.display().to_string();
-    let dry_run = node.cli(&["server", "import", &path, "--dry-run"]).await.ok();
+    let import = async |options: &[&str]| {
+        let printed = node.cli(&[&["server", "import", &path], options].concat()).await;
+        assert_eq!(printed.code, Some(1), "an entry is rejected: {printed:?}");
+        printed.stdout
+    };
+    let dry_run = import(&["--dry-run"]).await;
     assert!(dry_run.contains("2 to import"), "{dry_run}");
     assert_eq!(total(&node).await, 1, "the built-in server alone");
-    let said = node.cli(&["server", "import", &path]).await.ok();
+    let said = import(&[]).await;
     for expected in [
         "2 imported, 1 skipped, 1 rejected",
         "new: clock, far",
@@ -162,7 +167,7 @@ async fn a_clients_file_is_imported_and_completed_with_the_printed_commands() {
     node.api.put(secret, &json!({ "value": "sesame" })).await.ok();
     node.cli(&["server", "enable", "clock"]).await.ok();
     node.wait_online("clock").await;
-    let again = node.cli(&["server", "import", &path]).await.ok();
+    let again = import(&[]).await;
     assert!(again.contains("0 imported, 3 skipped, 1 rejected"), "{again}");
 }
 

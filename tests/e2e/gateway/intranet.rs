@@ -42,7 +42,6 @@ async fn a_server_gets_each_callers_name_and_only_the_balancers_cookie() {
         "--url",
         &format!("{url}/mcp"),
         NAMED,
-        "--require-online",
     ])
     .await
     .ok();
@@ -145,14 +144,15 @@ async fn a_certificate_is_trusted_only_for_its_server() {
         let (_server, url) = start(&[own, &key]).await;
         let added = node
             .cli(&["server", "add", "crm", "--url", &format!("{url}/mcp")])
-            .await
-            .ok();
+            .await;
+        assert_eq!(added.code, Some(1), "{added:?}");
+        let added = added.stdout;
         assert!(
             added.contains("offline") && (!works || added.contains("--ca-file")),
             "{added}"
         );
         if works {
-            node.cli(&["server", "set", "crm", "--ca-file", trusted, "--require-online"])
+            node.cli(&["server", "set", "crm", "--ca-file", trusted])
                 .await
                 .ok();
             let refused = node

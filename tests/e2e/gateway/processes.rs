@@ -24,7 +24,6 @@ async fn clients_with_different_capabilities_use_one_process() {
         "server",
         "add",
         "one",
-        "--require-online",
         "--",
         "python3",
         "servers/serial.py",
@@ -135,7 +134,8 @@ async fn an_import_keeps_the_paths_and_the_choice_of_tools() {
         "{}",
         printed.stderr
     );
-    let report = printed.ok();
+    assert_eq!(printed.code, Some(1), "{printed:?}");
+    let report = printed.stdout;
     assert!(
         report.contains("search: the URL seems to contain a credential"),
         "{report}"
@@ -186,7 +186,7 @@ async fn the_actor_of_an_offline_server_is_first_and_says_what_a_suspension_stop
     node.cli(&["server", "add", "fine", "--", "python3", SERIAL])
         .await
         .ok();
-    node.cli(&["server", "add", "one", "--", "false"]).await.ok();
+    node.cli(&["server", "add", "one", "--", "false"]).await.failed();
     node.wait_online("fine").await;
     node.wait_status("one", "offline").await;
 
@@ -214,7 +214,7 @@ async fn the_actor_of_an_offline_server_is_first_and_says_what_a_suspension_stop
 #[tokio::test]
 async fn a_check_after_a_change_waits_for_the_new_connection() {
     let node = Node::start().await;
-    node.cli(&["server", "add", "one", "--", "false"]).await.ok();
+    node.cli(&["server", "add", "one", "--", "false"]).await.failed();
     let starter = "node/upstreams/.starter";
     node.cli(&["actor", "suspend", starter]).await.ok();
 
@@ -222,7 +222,6 @@ async fn a_check_after_a_change_waits_for_the_new_connection() {
         "server",
         "set",
         "one",
-        "--require-online",
         "--",
         "python3",
         SERIAL,

@@ -331,7 +331,7 @@ async fn new_servers_can_be_closed_by_default_on_all_nodes() {
     };
     assert_says(
         &add("new").await,
-        &["new serves nobody", "troupe access allow CALLERS new"],
+        &["new serves no user", "troupe access allow CALLERS new"],
     );
     run(first, "access default closed").await;
     assert_eq!(note(second, &ada, "old", json!("kept")).await, 200);
@@ -346,7 +346,7 @@ async fn new_servers_can_be_closed_by_default_on_all_nodes() {
     );
     assert_eq!(note(second, &ada, "new", json!("allowed")).await, 200);
     run(first, "server remove old").await;
-    assert_says(&add("old").await, &["old serves nobody"]);
+    assert_says(&add("old").await, &["old serves no user"]);
     assert_ne!(note(second, &ada, "old", json!("added again")).await, 200);
     assert_says(
         &run(first, "access default open").await,

@@ -361,7 +361,7 @@ async fn a_server_that_does_not_start_is_offline_with_the_reason() {
         "echo out of ink >&2; exit 3",
     ])
     .await
-    .ok();
+    .failed();
     let detail = node.wait_status("broken", "offline").await;
     assert!(detail["last_error"].to_string().len() > 2, "{detail:#}");
     eventually("its stderr in its log", Duration::from_secs(60), async || {

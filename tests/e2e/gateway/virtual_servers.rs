@@ -410,7 +410,16 @@ async fn a_tool_brings_what_its_interface_needs_and_what_it_links_to_and_nothing
     let node = players().await;
     let play = json!({ "server": "one", "name": "play", "as": "show", "fixed": { "room": "a" } });
     for era in Era::BOTH {
-        let warnings = define(&node, json!([play])).await;
+        // The app-only tool could reach another room.
+        define(&node, json!([play])).await;
+        let client = node.mcp("/mcp/virtual/v", era).await;
+        assert_eq!(tool_names(&client).await, ["show"]);
+        assert_eq!(called(&client, "poll").await, None);
+        define(&node, json!([{ "server": "one", "name": "play" }])).await;
+        let client = node.mcp("/mcp/virtual/v", era).await;
+        assert_eq!(tool_names(&client).await, ["play", "poll"]);
+
+        let warnings = define(&node, json!([play, { "server": "one", "name": "poll" }])).await;
         assert!(warnings.contains("videos://{id}"), "{warnings}");
         let client = node.mcp("/mcp/virtual/v", era).await;
         assert_eq!(tool_names(&client).await, ["show", "poll"]);
@@ -431,6 +440,19 @@ async fn a_tool_brings_what_its_interface_needs_and_what_it_links_to_and_nothing
     define(&node, json!([{ "server": "one", "name": "erase" }])).await;
     let client = node.mcp("/mcp/virtual/v", Era::Modern).await;
     assert_eq!(called(&client, "poll").await, None);
+}
+
+#[tokio::test]
+async fn a_new_server_does_not_take_the_name_of_a_virtual_one() {
+    let node = players().await;
+    define(&node, json!([{ "server": "one", "name": "play" }])).await;
+    let refused = node.cli(&["server", "add", "v", "--", FIXTURE]).await.failed();
+    assert!(refused.contains("the name of a virtual server"), "{refused}");
+    let file = node.scratch().join("mcp.json");
+    std::fs::write(&file, json!({ "mcpServers": { "v": { "command": FIXTURE } } }).to_string()).unwrap();
+    let imported = node.cli(&["server", "import", file.to_str().unwrap()]).await;
+    assert_eq!(imported.code, Some(1), "{imported:?}");
+    assert_eq!(node.api.get("/api/v1/servers/v").await.status, 404);
 }
 
 async fn link_of(client: &Client, tool: &str) -> String {

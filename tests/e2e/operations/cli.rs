@@ -174,9 +174,8 @@ async fn errors_name_the_mistake() {
             "{arguments:?}: {said}"
         );
     }
-    // An offline server is a failure only on request.
-    node.cli(&["server", "add", "ends", "--", "false"]).await.ok();
-    let enabled = node.cli(&["server", "enable", "ends", "--require-online"]).await;
+    node.cli(&["server", "add", "ends", "--", "false"]).await.failed();
+    let enabled = node.cli(&["server", "enable", "ends"]).await;
     assert_eq!(enabled.code, Some(1), "{enabled:?}");
     let nobody_there = tempfile::tempdir().unwrap();
     let said = troupe_tests::cli::run(nobody_there.path(), &["status"])

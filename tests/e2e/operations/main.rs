@@ -17,6 +17,7 @@ mod missing_models;
 mod reverse_proxy;
 mod secret_sources;
 mod secrets;
+mod server_changes;
 mod shared_settings;
 mod stop;
 mod telemetry;

@@ -30,7 +30,12 @@ pub type Section = BTreeMap<String, String>;
 const RELEASE: &str = "0.6";
 
 /// Flags of that release that are gone on purpose. CHANGELOG.md must name each.
-const REMOVED_FLAGS: [(&str, &str); 2] = [
+const REMOVED_FLAGS: [(&str, &str); 7] = [
+    ("troupe catalog install", "--require-online"),
+    ("troupe server add", "--require-online"),
+    ("troupe server enable", "--require-online"),
+    ("troupe server set", "--require-online"),
+    ("troupe server test", "--require-online"),
     ("troupe bench arguments", "--embedded"),
     ("troupe bench arguments", "--models"),
 ];

@@ -23,8 +23,8 @@ impl Node {
         arguments.push("--");
         arguments.extend(command.iter().map(String::as_str));
         self.cli(&arguments).await.ok();
-        // The command also succeeds if the server comes online later, and earlier releases do not wait for
-        // their index.
+        // In earlier releases, the command also succeeds if the server comes online later, and does not wait
+        // for the index.
         self.wait_online(name).await;
         self.wait_tools(name).await;
     }

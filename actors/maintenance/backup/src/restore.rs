@@ -47,7 +47,7 @@ pub struct RestoreRequest {
     pub own_keys: Vec<BackupKey>,
     /// How long it may take.
     pub within: Duration,
-    /// Whether keys that were revoked since, and users that were deactivated or demoted since, return as they were.
+    /// Whether keys, users and rules return as they were, despite later withdrawals.
     pub undoes_withdrawals: bool,
     /// Leave out the secrets. Otherwise the restore fails unless it can decrypt them.
     pub without_secrets: bool,

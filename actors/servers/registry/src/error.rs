@@ -19,6 +19,9 @@ pub enum RegistryError {
          set {name}`"
     )]
     Exists { name: ServerName },
+    /// A virtual server has this name.
+    #[error("{name} is the name of a virtual server, whose allow rules and keys would apply to the new server; choose another name")]
+    NameOfVirtualServer { name: ServerName },
     /// Another server has this manifest.
     #[error(
         "the manifest {manifest_name} is already registered as server {name}; publish a new version of that \
@@ -133,6 +136,7 @@ impl RegistryError {
         matches!(
             self,
             Self::Exists { .. }
+                | Self::NameOfVirtualServer { .. }
                 | Self::ManifestTaken { .. }
                 | Self::NotFound { .. }
                 | Self::Disabled { .. }
@@ -167,7 +171,7 @@ impl Coded for RegistryError {
         match self {
             Self::InvalidName(_) => Code::InvalidServerName,
             Self::BuiltIn => Code::ServerIsBuiltIn,
-            Self::Exists { .. } | Self::ManifestTaken { .. } => Code::ServerExists,
+            Self::Exists { .. } | Self::NameOfVirtualServer { .. } | Self::ManifestTaken { .. } => Code::ServerExists,
             Self::NotFound { .. } => Code::ServerNotFound,
             Self::VersionExists { .. } => Code::VersionExists,
             Self::VersionNotFound { .. } => Code::VersionNotFound,

@@ -2,6 +2,7 @@
 
 use std::path::{Component, Path};
 
+use troupe_outbound::programs::CONTAINER_TOOLS;
 use troupe_outbound::runner::PackageRunner;
 use troupe_protocol::server::validate::breaks_line;
 use troupe_protocol::server::{Audience, Operation, Sandbox, SandboxChange, Transport};
@@ -13,8 +14,6 @@ use super::error::RegistryError;
 const PERMISSIONS_MAX: usize = 64;
 const PATH_BYTES_MAX: usize = 400;
 const IDLE_STOP_MS: std::ops::RangeInclusive<u64> = 100..=30 * 24 * 3_600_000;
-/// A program that can use the socket of a container engine can leave any sandbox.
-const CONTAINER_TOOLS: [&str; 3] = ["docker", "nerdctl", "podman"];
 
 /// Applies changes of these settings to an operation that has its final transport.
 pub(crate) fn change(
@@ -24,6 +23,7 @@ pub(crate) fn change(
 ) -> Result<(), RegistryError> {
     let Some(Transport::Stdio { command, env, .. }) = &operation.transport else {
         operation.sandbox = None;
+        operation.unconfined = false;
         operation.idle_stop_ms = None;
         let field = match (
             sandbox.filter(|change| change.enabled != Some(false)),
@@ -46,6 +46,7 @@ pub(crate) fn change(
             return Err(RegistryError::field("sandbox.install_env", detail));
         }
         operation.sandbox = changed(operation.sandbox.take().unwrap_or_default(), change)?;
+        operation.unconfined = change.unconfined;
     }
     if let Some(sandbox) = &mut operation.sandbox {
         sandbox.install_env.retain(|name| env.contains_key(name));
@@ -100,6 +101,12 @@ pub fn changed(mut sandbox: Sandbox, change: &SandboxChange) -> Result<Option<Sa
                 "cannot be false together with permissions",
             ))
         };
+    }
+    if change.unconfined {
+        return Err(RegistryError::field(
+            "sandbox.unconfined",
+            "can be true only together with enabled = false",
+        ));
     }
     let known = sandbox.options().join(", ");
     let mut lists = [
@@ -190,6 +197,7 @@ mod tests {
             (json!({ "allow_write": ["/a/../b"] }), "absolute path"),
             (json!({ "allow_hosts": ["https://example.com/"] }), "HOST:PORT"),
             (json!({ "disallow": ["/a"] }), "permissions: none"),
+            (json!({ "unconfined": true }), "enabled = false"),
             (
                 json!({ "enabled": false, "allow_read": ["/a"] }),
                 "cannot be false",

@@ -120,7 +120,7 @@ impl RegistryDraft {
                 .generation
                 .filter(|generation| *generation != McpGeneration::Auto),
             ca_certificate: operation.ca_certificate,
-            sandbox: operation.sandbox.map(SandboxChange::from),
+            sandbox: SandboxChange::of(operation.sandbox, operation.unconfined),
             libraries_as_of,
             idle_stop_ms: operation.idle_stop_ms,
             on: operation.on,

@@ -80,6 +80,8 @@ pub(crate) struct RegistryState {
     deleted: BTreeMap<String, Arc<DeletedServer>>,
     /// The folders of renamed and removed servers, which a new server of that name must not use.
     pub taken_folders: BTreeSet<String>,
+    /// The names of virtual servers. A new server with one of them would get its allow rules and keys.
+    pub virtual_names: BTreeSet<String>,
     /// The settings of this node.
     pub capacity: Capacity,
 }
@@ -128,6 +130,9 @@ impl RegistryState {
         }
         if self.servers.contains_key(name) {
             return Err(RegistryError::Exists { name: name.clone() });
+        }
+        if self.virtual_names.contains(name.as_str()) {
+            return Err(RegistryError::NameOfVirtualServer { name: name.clone() });
         }
         if let Some(owner) = self.by_manifest.get(manifest_name) {
             return Err(RegistryError::ManifestTaken {

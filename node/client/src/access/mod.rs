@@ -153,7 +153,7 @@ pub enum DefaultAccess {
     Admins,
     /// Every user, until the server's first allow rule.
     Open,
-    /// Nobody, not even an administrator.
+    /// No user, not even an administrator.
     Closed,
 }
 

@@ -69,7 +69,7 @@ async fn note_unshared(client: &Client, mut servers: Vec<String>, output: Output
     let whom = match default.of_new_servers() {
         ServerAccess::Open => return,
         ServerAccess::Admins => "only administrators and their clients",
-        ServerAccess::Closed => "nobody, because new servers are closed by default",
+        ServerAccess::Closed => "no user, because new servers are closed by default",
     };
     let query = [("limit", PAGE_ITEMS_MAX.to_string())];
     let rules = client.get(&["access", "rules"], &query).await.ok();

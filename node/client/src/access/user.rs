@@ -119,8 +119,8 @@ pub enum UserCommand {
     },
     /// Remove a user, and the user's keys, sessions and accounts at servers.
     ///
-    /// A user that access rules name cannot be removed; remove the rules first. The user's own list of `troupe access only`, and what it has granted, goes with the user. A person with an account of an identity
-    /// provider can sign in again, unless you deactivate the user before the removal.
+    /// A user that access rules name cannot be removed; remove the rules first. The user's own list of `troupe access only`, and what it has granted, goes with the user. The user's accounts of identity
+    /// providers cannot sign in until you add the user with `--account` and activate it.
     Remove {
         /// Name of the user.
         name: String,
@@ -262,7 +262,7 @@ async fn add(client: &Client, new: &NewUser, output: Output) -> Result<(), CliEr
     let name = quoted(&new.name);
     if is_deactivated {
         output.note(&format!(
-            "the account was deactivated before its removal, and stays so until `troupe user activate {name}`"
+            "the account is that of a removed user, so the user is deactivated until `troupe user activate {name}`"
         ));
     } else {
         output.note(&format!(
@@ -280,17 +280,9 @@ async fn add(client: &Client, new: &NewUser, output: Output) -> Result<(), CliEr
 }
 
 async fn remove(client: &Client, name: &str, output: Output) -> Result<(), CliError> {
-    let user = read::<User>(client.get(&["users", name], &[]).await?)?;
     let keys = keys_to_check(client, output).await;
     let answer = client.delete(&["users", name]).await?;
     output.show(answer, |_: Value| describe_removed(name, &keys))?;
-    if !user.is_deactivated && !has_expired(&user) && !user.account_ids().is_empty() {
-        output.note(&format!(
-            "the person can sign in again as a new user; to prevent that, run `troupe user add {0} --account SUBJECT` \
-             and `troupe user deactivate {0}`",
-            quoted(name)
-        ));
-    }
     Ok(())
 }
 

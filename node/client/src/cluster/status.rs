@@ -85,15 +85,6 @@ fn describe(status: NodeStatus, cluster: &ClusterStatus, warnings: &[Attention])
     for found in notes {
         text.push_str(&describe_warning(found, cluster));
     }
-    if status.servers_without_sandbox > 0 {
-        let servers = counted(status.servers_without_sandbox.into(), "server");
-        let advice = "can read the node's secrets; restrict each with `troupe server set NAME --sandbox`";
-        let _ = writeln!(
-            text,
-            "{:<8} {servers} without a sandbox {advice}",
-            Severity::Info.to_string()
-        );
-    }
     if let Some(missing) = missing_models(&models) {
         let _ = writeln!(text, "{:<8} {missing}", Severity::Info.to_string());
     }

@@ -47,7 +47,7 @@ pub enum VirtualCommand {
     /// the first "*" item; rename the other tool with `as`.
     ///
     /// A tool brings along its interface (MCP Apps), the app-only tools of its server, and the resources that its results link
-    /// to. Fixed arguments do not restrict app-only tools; add an item to restrict one. A link works only at the node that
+    /// to. If a tool of that server has fixed or hidden arguments, add the app-only tools as items. A link works only at the node that
     /// returned it, so behind a load balancer, select the resource. A skill is offered if all of its files are.
     #[command(after_help = EXAMPLE)]
     Add {

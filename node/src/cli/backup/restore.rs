@@ -26,8 +26,8 @@ pub struct RestoreArgs {
     /// documents and home folders of the cluster.
     #[arg(long)]
     replace_everything: bool,
-    /// Also bring back the keys that were revoked or rotated after the backup, and the users who were deactivated or
-    /// demoted. Erased users never return.
+    /// Also undo what was withdrawn after the backup: revoked and rotated keys, removed, deactivated and demoted users, and
+    /// stricter access rules. Erased users never return.
     #[arg(long)]
     undo_withdrawals: bool,
     /// Leave out the secrets, so that the cluster has none afterwards. Otherwise a restore that cannot decrypt them fails,
@@ -102,17 +102,38 @@ fn describe_withdrawals(kept: &KeptWithdrawals) -> String {
             format!("\n{what}: {}", names.join(", "))
         }
     };
+    let lines = |what: &str, rules: &[String]| {
+        if rules.is_empty() {
+            String::new()
+        } else {
+            format!("\n{what}:\n  {}", rules.join("\n  "))
+        }
+    };
     let mut text = line("these keys stay revoked", &kept.revoked_keys);
     text += &line("these keys keep their new secrets", &kept.rotated_keys);
-    text += &line("these users stay deactivated", &kept.deactivated_users);
+    text += &line(
+        "these users were deactivated or removed, and stay deactivated",
+        &kept.deactivated_users,
+    );
+    if !kept.deactivated_users.is_empty() {
+        text += "; `troupe user activate NAME` lets one in again";
+    }
     text += &line("these users stay demoted", &kept.demoted_users);
     text += &line(
         "these groups stay without the rights that they lost",
         &kept.demoted_groups,
     );
     text += &line("these users keep their end dates", &kept.ending_users);
+    text += &lines(
+        "these later rules stay, until `troupe access remove ID`",
+        &kept.kept_rules,
+    );
+    text += &lines(
+        "these rules were removed, and allow nothing until you add them again",
+        &kept.ended_rules,
+    );
     if !text.is_empty() {
-        text += "\nto bring them back as they were, run the command again with --undo-withdrawals; OAuth clients must connect again";
+        text += "\nto have all of these as in the backup, run the command again with --undo-withdrawals; OAuth clients must connect again";
     }
     text += &line(
         "these users had an end date and are not in the backup, so they cannot sign in until you add and activate them again",
@@ -123,7 +144,10 @@ fn describe_withdrawals(kept: &KeptWithdrawals) -> String {
         "these nodes erase their data of them when they can",
         &kept.unfinished_nodes,
     );
-    text += "\nrules are as in the backup, and removed users and groups are back; see `troupe audit`";
+    text += &lines(
+        "these later versions of rules are undone; repeat those that you need",
+        &kept.reverted_rules,
+    );
     if !kept.are_complete {
         text += "\nwarning: the restore does not know all that was withdrawn after the backup. Repeat the revocations, \
                  deactivations, demotions and erasures since then";

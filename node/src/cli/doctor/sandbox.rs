@@ -4,7 +4,7 @@ use troupe_client::Target;
 use troupe_client::client::Client;
 use troupe_config::Config;
 use troupe_protocol::server::Restriction;
-use troupe_sandbox::{Launcher, OWN_PROGRAM};
+use troupe_sandbox::{ConfinementMeans, Launcher, OWN_PROGRAM};
 
 use super::{Check, CheckVerdict};
 
@@ -19,7 +19,9 @@ pub(super) async fn check(node: Option<&Target>, config: &Config) -> Vec<Check> 
             let data = config.data_dir().unwrap_or_default();
             let launcher = Launcher::new(OWN_PROGRAM.into(), &data, accepts_proxy);
             let remedies = launcher.namespace_remedies().await;
-            Restriction::all(launcher.support().await, accepts_proxy, remedies.as_deref())
+            let mut all = Restriction::all(launcher.support().await, accepts_proxy, remedies.as_deref());
+            all.push(ConfinementMeans::restriction(launcher.confiner.means().await));
+            all
         }
     };
     let check = |Restriction { name, holds, detail }| {

@@ -53,7 +53,7 @@ pub async fn serve_url(node: &Node, name: &str, options: &[&str], command: &[Str
     command.push(address.port().to_string());
     let server = ServerProcess::start(&command, &[]).await;
     let url = format!("http://{address}/mcp");
-    let mut arguments = vec!["server", "add", name, "--require-online", "--url", &url];
+    let mut arguments = vec!["server", "add", name, "--url", &url];
     arguments.extend(options);
     node.cli(&arguments).await.ok();
     server

@@ -48,7 +48,7 @@ async fn a_file_undoes_neither_a_demotion_nor_a_departure() {
     assert!(printed.stderr.contains("troupe key revoke spare"), "{printed:?}");
     company.apply("# empty").await;
     assert_eq!(company.sign_in("ada").await, None);
-    node.wait_audited("action=session.open", "deactivated and removed")
+    node.wait_audited("action=session.open", "the user was removed")
         .await;
     assert!(company.user("ada").await.is_null());
 
@@ -56,8 +56,40 @@ async fn a_file_undoes_neither_a_demotion_nor_a_departure() {
     assert_eq!(company.user("ada").await["is_deactivated"], true);
     node.cli(&["user", "activate", "ada"]).await.ok();
     company.sign_in("ada").await.unwrap();
-    assert!(company.apply("# empty").await.contains("can sign in again"));
+    company.apply("# empty").await;
+    assert_eq!(company.sign_in("ada").await, None);
+}
+
+#[tokio::test]
+async fn a_removal_ends_the_sign_ins_until_an_administrator_undoes_it() {
+    let Some(company) = Company::start(NodeOptions::default()).await else {
+        return;
+    };
+    let node = &company.node;
+    company.set_claims("ada", json!({ "roles": ["Staff"] })).await;
     company.sign_in("ada").await.unwrap();
+    let file = node.scratch().join("ada.toml").display().to_string();
+    std::fs::write(&file, "[users.ada]\naccount = { subject = 'ada' }").unwrap();
+    let backup = node.scratch().join("cluster.backup").display().to_string();
+    node.back_up(&backup).await;
+    let apply = format!("apply {file} --restore ada");
+    let restore = format!("restore {backup} --replace-everything");
+    let undo = format!("{restore} --undo-withdrawals");
+    for (command, is_admitted) in [
+        ("user remove ada", false),
+        (apply.as_str(), true),
+        ("user remove ada", false),
+        (restore.as_str(), false),
+        ("user activate ada", true),
+        ("user remove ada", false),
+        (undo.as_str(), true),
+        ("user erase ada --yes", false),
+        ("user add ada --account ada", false),
+        ("user activate ada", true),
+    ] {
+        node.cli(&Vec::from_iter(command.split(' '))).await.ok();
+        assert_eq!(company.sign_in("ada").await.is_some(), is_admitted, "{command}");
+    }
 }
 
 #[tokio::test]

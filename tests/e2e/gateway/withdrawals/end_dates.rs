@@ -83,7 +83,7 @@ async fn an_end_date_acts_as_a_deactivation_and_only_its_command_lifts_it() {
     office.change_membership(&kim, "remove").await;
     assert!(!run(node, "user list").await.contains("sales"));
     let restored = run(node, &format!("restore {backup} --replace-everything")).await;
-    for line in ["these users stay demoted: kim", "kim gets back the servers"] {
+    for line in ["these users stay demoted: kim", "(deny user:kim: * except shop)"] {
         assert!(restored.contains(line), "{restored}");
     }
     assert!(!run(node, "user list").await.contains("sales"));
@@ -93,7 +93,7 @@ async fn an_end_date_acts_as_a_deactivation_and_only_its_command_lifts_it() {
     )
     .await;
     assert!(
-        restored.contains("kim gets back the role operator, the group sales"),
+        restored.contains("kim gets back the role operator, the group sales, the servers"),
         "{restored}"
     );
 

@@ -1,5 +1,6 @@
 //! A withdrawal reaches all credentials of a person, opens nothing, and outlasts a restore.
 
+mod applied_files;
 mod demotions;
 mod end_dates;
 mod key_descendants;
@@ -7,6 +8,7 @@ mod new_servers;
 mod office;
 mod only_servers;
 mod random_changes;
+mod restored_rules;
 
 use std::time::Duration;
 
@@ -76,7 +78,7 @@ async fn rules_on_a_role_a_claim_or_a_group_bind_every_credential() {
 }
 
 #[tokio::test]
-async fn a_restore_undoes_a_removal_and_keeps_withdrawals_unless_it_is_told_otherwise() {
+async fn a_restore_keeps_withdrawals_unless_it_is_told_otherwise() {
     let (node, _upstream) = shop(NodeOptions::default()).await;
     let mut keys = Vec::new();
     for name in ["removed", "revoked", "rotated", "deactivated", "leaver"] {
@@ -103,13 +105,13 @@ async fn a_restore_undoes_a_removal_and_keeps_withdrawals_unless_it_is_told_othe
         for line in [
             "stay revoked: revoked-key",
             "new secrets: rotated-key",
-            "stay deactivated: deactivated",
+            "stay deactivated: removed, deactivated",
             "erased again: erased-",
         ] {
             assert!(printed.contains(line), "{printed}");
         }
         assert!(!printed.contains("does not know"), "{printed}");
-        assert_eq!(calls().await, [true, false, false, false, false]);
+        assert_eq!(calls().await, [false; 5]);
     }
     run(&node, &format!("{restore} --undo-withdrawals")).await;
     assert_eq!(calls().await, [true, true, true, true, false]);
@@ -133,6 +135,7 @@ async fn a_rotation_just_before_the_backup_is_no_later_withdrawal() {
     node.back_up(&file).await;
     run(&node, "user remove ada").await;
     let printed = run(&node, &format!("restore {file} --replace-everything")).await;
+    run(&node, "user activate ada").await;
     assert!(
         may_call(&node.api.with_key(Some(rotated.trim()))).await,
         "{printed}"

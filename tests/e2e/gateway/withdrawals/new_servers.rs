@@ -220,7 +220,8 @@ async fn no_way_of_removing_a_rule_opens_a_server() {
         run(&node, "server rename renamed removed").await;
 
         run(&node, &format!("restore {backup} --replace-everything")).await;
-        assert!(rules(&node).await.is_empty());
+        let kept = rules(&node).await;
+        assert!(kept.len() == 1 && kept[0]["effect"] == "deny", "{kept:?}");
         assert_eq!(open().await, ["untouched"], "{default}");
     }
 }

@@ -202,8 +202,6 @@ impl World {
                 self.withdrawn.push(revoked);
             }
             8 if self.people.len() > 3 => {
-                // The account of an active user could sign in again.
-                self.run(&format!("user deactivate {name}")).await;
                 self.run(&format!("user erase {name} --yes")).await;
                 self.withdrawn.extend(self.people.remove(index).credentials);
             }

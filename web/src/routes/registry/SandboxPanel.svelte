@@ -25,7 +25,8 @@
         {/each}
       </ul>
     {:else}
-      <p class="text-muted">Off. The server can read the node's data folder with all secrets. To turn the sandbox on, edit the server.</p>
+      <p class="text-muted">Off. The server has the files and the network of the node's user. To turn the sandbox on, edit the server.</p>
+      {#if server.operation.unconfined}<p class="text-warn">An administrator has consented that it can read the node's secrets, also for other callers.</p>{/if}
       {#if server.is_unpinned}<p class="text-warn">The command names no version of its package, so a failover can change the version.</p>{/if}
     {/if}
   </div>

@@ -52,7 +52,7 @@ mod tests;
 
 pub use departures::UserDeparture;
 pub use descendants::{DescendantsQuery, KeyAncestor};
-pub use directory::{AccountStatement, DirectoryDraft, INVITATION_TTL, ProofTerms};
+pub use directory::{AccountStatement, DirectoryDraft, INVITATION_TTL, ProofTerms, StatedRights};
 pub use directory::{ProvisionRequest, ProvisionedKind, ProvisionedResource};
 pub use error::AccessError;
 pub use first_start::{FirstStart, prepare, prepare_joined, request_new_key};

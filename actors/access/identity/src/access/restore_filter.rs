@@ -1,7 +1,8 @@
-//! The keys and users of a backup, without what was withdrawn since. They are changed before they are written, so that no withdrawn
+//! The keys, users and rules of a backup, without what was withdrawn since. They are changed before they are written, so that no withdrawn
 //! credential works during a restore.
 
 mod demotions;
+mod rules;
 
 use std::collections::{BTreeSet, HashSet};
 
@@ -13,8 +14,9 @@ use troupe_protocol::time::Timestamp;
 use troupe_store::replicated::RecordGuard;
 use troupe_store::{RecordBatch, RecordChange};
 
+use self::rules::RuleMatches;
 use super::AccessError;
-use super::directory::{GROUPS_TREE, PROOFS_TREE, USERS_TREE};
+use super::directory::{GROUPS_TREE, PROOFS_TREE, RULES_TREE, USERS_TREE};
 use super::state::{AccessState, KeyRecord};
 use super::storage::{AccessTrees, KEYS_TREE};
 use crate::access::revoked::AccessWithdrawals;
@@ -31,6 +33,7 @@ pub struct RestoreFilter {
     deletions: Vec<(String, String)>,
     /// The groups of the backup that still exist. They precede the users.
     lasting_groups: HashSet<String>,
+    rules: RuleMatches,
     report: KeptWithdrawals,
 }
 
@@ -55,9 +58,11 @@ impl AccessWithdrawals<'_> {
     ) -> Result<RestoreFilter, AccessError> {
         // The caller's account may have returned after its erasure.
         withdrawals.erased.retain(|user| by.user != Some(*user));
+        let present = self.access.trees.read()?;
         Ok(RestoreFilter {
             trees: self.access.trees.clone(),
-            present: self.access.trees.read()?,
+            rules: RuleMatches::among(present.directory().rules.values()),
+            present,
             undoes_withdrawals,
             staying: by.user.into_iter().collect(),
             deletions: Vec::new(),
@@ -82,6 +87,7 @@ impl RestoreFilter {
             _ if self.undoes_withdrawals => Ok(Some(change)),
             KEYS_TREE => self.key(change),
             GROUPS_TREE => self.group(change).map(Some),
+            RULES_TREE => self.rule(change).map(Some),
             PROOFS_TREE => self.proof(change).map(Some),
             _ => self.trees.directory.provisioned.restored(change),
         }
@@ -157,7 +163,7 @@ impl RestoreFilter {
         match self.present.directory().user(user) {
             Some(present) => present.is_deactivated,
             None => {
-                self.withdrawals.removed_deactivated.contains(&user)
+                self.withdrawals.removed.contains(&user)
                     || self.trees.directory.is_barred(user).unwrap_or(true)
             }
         }
@@ -195,12 +201,16 @@ impl RestoreFilter {
         } else {
             spared.extend(self.trees.directory.provisioned.absent_records(&self.staying)?);
         }
+        let rules = self.later_restrictions();
+        spared.extend(rules.map(|rule| (RULES_TREE.to_owned(), rule.id.to_string())));
         Ok(spared.into_iter().chain(self.deletions.clone()).collect())
     }
 
     /// What has stayed withdrawn, and the users who must be erased again.
     pub fn finish(mut self) -> (KeptWithdrawals, BTreeSet<UserId>) {
         self.report.barred_users = self.ending_users_to_bar().map(|user| user.name.clone()).collect();
+        let later: Vec<String> = self.later_restrictions().map(rules::shown).collect();
+        self.report.kept_rules.extend(later);
         (self.report, self.withdrawals.erased)
     }
 }

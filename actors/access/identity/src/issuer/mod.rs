@@ -140,9 +140,9 @@ pub enum TokenError {
     /// The account is that of a deactivated user.
     #[error("user `{name}` is deactivated; ask an administrator to activate the user")]
     Deactivated { name: String },
-    /// The account is that of a user who was deactivated, and then removed.
+    /// The account is that of a removed user.
     #[error(
-        "the user of the account `{name}` was deactivated and removed; ask an administrator to run `troupe user add \
+        "the user of the account `{name}` was removed; ask an administrator to run `troupe user add \
          NAME --account SUBJECT` and `troupe user activate NAME`"
     )]
     Removed { name: String },

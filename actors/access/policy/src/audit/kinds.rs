@@ -18,7 +18,7 @@ use super::record::{ChainEntry, json_of};
 
 const VALUE_CHARS_MAX: usize = 2_000;
 const FIELD_CHARS_MAX: usize = 200;
-const SUBJECT_CHARS_MAX: usize = 2_000;
+pub(super) const SUBJECT_CHARS_MAX: usize = 2_000;
 const CHANGES_BYTES_MAX: usize = 40 * 1024;
 
 const COLLECTIONS: &str = "document_collections";

@@ -1,6 +1,7 @@
 //! What was withdrawn since a backup was made, as the chain knows it.
 
 mod demotions;
+mod rules;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::time::Duration;
@@ -12,6 +13,7 @@ use troupe_runtime::try_blocking;
 use troupe_store::replicated::WRITE_TIMEOUT;
 
 use self::demotions::RightChanges;
+use self::rules::RuleChanges;
 use super::record::ChainHead;
 use super::restore::BY_RESTORE;
 use super::{AuditError, AuditHandle};
@@ -24,13 +26,14 @@ const ACTIONS: [&str; 4] = ["key.revoke", "key.rotate", "user.remove", "person.e
 #[derive(Debug, Default)]
 pub struct Withdrawals {
     pub erased: BTreeSet<UserId>,
-    /// The users that were deactivated when they were last removed.
-    pub removed_deactivated: HashSet<UserId>,
+    /// The users whose last removal was meant, or who were deactivated when a restore removed them.
+    pub removed: HashSet<UserId>,
     /// The end dates that users had when they were last removed.
     pub removed_end_dates: HashMap<UserId, Timestamp>,
     /// Whether the chain reaches back to the backup.
     pub are_complete: bool,
     right_changes: RightChanges,
+    rule_changes: RuleChanges,
     key_ids: HashSet<KeyId>,
     /// The time of the last entry that has only the key's name: a rotation, or a revocation by release 0.4.
     key_names: HashMap<String, Timestamp>,
@@ -46,6 +49,7 @@ impl Withdrawals {
         events.sort_by_key(|event| (event.at, event.id));
         let mut found = Self {
             right_changes: RightChanges::of(&events),
+            rule_changes: RuleChanges::of(&events, since),
             ..Self::default()
         };
         events.retain(|event| ACTIONS.contains(&event.action.as_str()));
@@ -57,10 +61,10 @@ impl Withdrawals {
                 Some(Ok(end)) => found.removed_end_dates.insert(person.id, end),
                 _ => found.removed_end_dates.remove(&person.id),
             };
-            if former(event, "is_deactivated") == Some("true") {
-                found.removed_deactivated.insert(person.id);
+            if !is_by_restore(event) || former(event, "is_deactivated") == Some("true") {
+                found.removed.insert(person.id);
             } else {
-                found.removed_deactivated.remove(&person.id);
+                found.removed.remove(&person.id);
             }
         }
         for event in &events {
@@ -124,7 +128,7 @@ impl AuditHandle {
                     let id = record.common.id;
                     let previous = record.previous.clone();
                     let events = record.into_events().filter(|event| {
-                        ACTIONS.contains(&event.action.as_str()) || RightChanges::reads(event)
+                        ACTIONS.contains(&event.action.as_str()) || RightChanges::reads(event) || RuleChanges::reads(event)
                     });
                     recent.insert(id, (previous, Vec::from_iter(events)));
                 }

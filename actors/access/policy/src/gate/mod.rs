@@ -29,9 +29,10 @@ use std::sync::{Arc, LazyLock, OnceLock};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use troupe_outbound::UpstreamError;
-use troupe_protocol::access::{Principal, ToolAnnotations};
+use troupe_protocol::access::{Principal, Role, ToolAnnotations};
 use troupe_protocol::error::{Code, Coded, Problem};
 use troupe_protocol::mcp::{Descriptor, ListKind, method};
+use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
 
 use crate::approvals::ApprovalsHandle;
@@ -141,6 +142,20 @@ impl CallGate {
     pub fn is_grant(&self, principal: &Principal) -> bool {
         let policy = self.policy.get().map(PolicyHandle::load);
         policy.is_some_and(|policy| policy.caller(principal).grant().is_some())
+    }
+
+    /// Whether the principal is an administrator, or a client that one has connected.
+    pub fn acts_for_admin(&self, principal: &Principal) -> bool {
+        let policy = self.policy.get();
+        policy.is_none_or(|policy| policy.acts_for_admin(principal))
+    }
+
+    /// Whether the rules may admit others than administrators to the server, and the cluster knows such a user.
+    pub fn is_shared(&self, server: &ServerName) -> bool {
+        self.policy.get().is_some_and(|policy| {
+            let policy = policy.load();
+            policy.may_serve_others(server.as_str()) && policy.users().any(|user| user.role != Role::Admin)
+        })
     }
 
     /// Whether the principal may use everything at every server.

@@ -75,6 +75,11 @@ pub(super) fn tree(store: &Store) -> ReplicatedTree<VirtualServer> {
     store.replicated(VIRTUAL_SERVERS_TREE, SCHEMA_VERSION, LIFE_CYCLE)
 }
 
+/// The names of all virtual servers.
+pub(crate) fn names(store: &Store) -> Result<BTreeSet<String>, StoreError> {
+    Ok(read(&tree(store))?.keys().map(ToString::to_string).collect())
+}
+
 fn read(tree: &ReplicatedTree<VirtualServer>) -> Result<VirtualServers, StoreError> {
     let records = tree.scan_prefix("");
     records

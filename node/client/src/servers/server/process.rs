@@ -49,11 +49,17 @@ pub struct SandboxArgs {
     /// replaces no file.
     #[arg(long, value_name = "NAME", help_heading = headings::SANDBOX)]
     install_env: Vec<String>,
-    /// Run the process without a sandbox, with all rights of the node's user.
+    /// Run the process without a sandbox. It has the files and the network of the node's user, except for the node's secrets.
     ///
-    /// Troupe forgets the server's permissions.
+    /// Troupe forgets the server's permissions, and a consent of --unconfined.
     #[arg(long, conflicts_with_all = ["sandbox", "allow_read", "allow_write", "allow_host", "install_env"], help_heading = headings::SANDBOX)]
     no_sandbox: bool,
+    /// Consent that the process can read the node's secrets, and so can make each of its callers an administrator. Implies
+    /// --no-sandbox.
+    ///
+    /// Other people can call a command that Troupe cannot confine, such as docker or any command on macOS, only with this consent.
+    #[arg(long, conflicts_with_all = ["sandbox", "allow_read", "allow_write", "allow_host", "install_env"], help_heading = headings::SANDBOX)]
+    unconfined: bool,
 }
 
 impl SandboxArgs {
@@ -84,7 +90,8 @@ impl SandboxArgs {
                 .collect()
         };
         let change = SandboxChange {
-            enabled: (self.sandbox || self.no_sandbox).then_some(self.sandbox),
+            enabled: (self.sandbox || self.no_sandbox || self.unconfined).then_some(self.sandbox),
+            unconfined: self.unconfined,
             allow_read: paths(&self.allow_read),
             allow_write: paths(&self.allow_write),
             allow_hosts: self.allow_host.clone(),

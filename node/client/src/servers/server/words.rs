@@ -78,6 +78,7 @@ pub fn describe_detail(detail: ServerDetail) -> String {
     for (label, value) in placement::lines(operation, detail.placement.as_ref()) {
         line(label, value);
     }
+    line("serves", or_dash(detail.access.map(|access| access.describe())));
     line("sharing", or_dash(detail.sharing_note.as_ref()));
     for (label, value) in sandbox_lines(&detail) {
         line(label, value);
@@ -162,6 +163,10 @@ fn sandbox_lines(detail: &ServerDetail) -> Vec<(&'static str, String)> {
                 "sandbox",
                 format!("off; to restrict the process, run `troupe server set {name} --sandbox`"),
             ));
+            if detail.operation.unconfined {
+                let consent = "it can read the node's secrets, also for other callers; --no-sandbox withdraws that";
+                lines.push(("  unconfined", consent.to_owned()));
+            }
         }
     }
     for refusal in &detail.refusals {

@@ -126,8 +126,8 @@ impl Write for BodyWriter<'_> {
 struct RestoreQuery {
     /// Required value: `replace-everything`. It confirms that the backup replaces the data of the cluster.
     confirm: Option<String>,
-    /// `true` brings back the keys that were revoked or rotated after the backup, and the users who were deactivated or
-    /// demoted. Erased users never return.
+    /// `true` also undoes what was withdrawn after the backup: revoked and rotated keys, removed, deactivated and demoted users,
+    /// and stricter access rules. Erased users never return.
     undo_withdrawals: Option<bool>,
     /// `true` leaves out the secrets, so that the cluster has none afterwards. Otherwise a restore that cannot decrypt them fails,
     /// and changes nothing.

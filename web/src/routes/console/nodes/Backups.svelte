@@ -19,10 +19,13 @@
   const lists = $derived<[string, string[] | undefined][]>([
     ["These keys stay revoked", kept?.revoked_keys],
     ["These keys keep their new secrets", kept?.rotated_keys],
-    ["These users stay deactivated", kept?.deactivated_users],
+    ["These users were deactivated or removed, and stay deactivated until you activate them", kept?.deactivated_users],
     ["These users stay demoted", kept?.demoted_users],
     ["These groups stay without the rights that they lost", kept?.demoted_groups],
     ["These users keep their end dates", kept?.ending_users],
+    ["These later rules stay until you remove them", kept?.kept_rules],
+    ["These rules were removed, and allow nothing until you add them again", kept?.ended_rules],
+    ["These later versions of rules are undone", kept?.reverted_rules],
     ["These users get back a role, a group or servers", restored?.returned_rights?.map(({ user }) => user)],
     ["The files that these servers keep outside a private home folder were not restored", restored?.servers_with_outside_files],
   ]);

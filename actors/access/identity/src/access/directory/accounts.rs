@@ -176,7 +176,7 @@ impl ProviderAccounts<'_> {
         principals
     }
 
-    /// Whether a [recognised](Self::recognise) account is that of a user who was deactivated and removed. Reads the local store, and
+    /// Whether a [recognised](Self::recognise) account is that of a removed user. Reads the local store, and
     /// refuses the account if that fails.
     pub fn is_barred(self, principal: &Principal) -> bool {
         let account = if principal.user.is_none() {

@@ -41,10 +41,10 @@ pub use messages::DirectoryMessage;
 pub(super) use proofs::{AccountStanding, ProofRecord};
 pub use proofs::{AccountStatement, ProofTerms};
 pub use provisioning::{ProvisionRequest, ProvisionedKind, ProvisionedResource};
-pub use setup::DirectoryDraft;
+pub use setup::{DirectoryDraft, StatedRights};
 pub use state::INVITATION_TTL;
 pub(super) use state::{InvitationRecord, UserDirectory};
-pub(super) use storage::{DIRECTORY_TREES, DirectoryTrees, GROUPS_TREE, PROOFS_TREE, USERS_TREE};
+pub(super) use storage::{DIRECTORY_TREES, DirectoryTrees, GROUPS_TREE, PROOFS_TREE, RULES_TREE, USERS_TREE};
 
 use troupe_store::RecordBatch;
 
@@ -411,7 +411,7 @@ impl AccessTrees {
         }
     }
 
-    /// Also removes the user's keys and sessions. The accounts of a deactivated user stay out.
+    /// Also removes the user's keys and sessions. The user's accounts stay out.
     fn remove_user(
         &self,
         state: &AccessState,
@@ -434,9 +434,7 @@ impl AccessTrees {
         for proof in state.directory().proofs_of(&user) {
             self.directory.remove_proof(batch, proof.account);
         }
-        if !is_active(&user) {
-            self.directory.bar_accounts(batch, &user)?;
-        }
+        self.directory.bar_accounts(batch, &user)?;
         self.directory.provisioned.forget_user(batch, &user)?;
         self.directory.remove_user(batch, &user);
         Ok(user)

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use troupe_policy::is_active;
 use troupe_protocol::access::{AccessRule, NewAccessRule, RuleCaller, RuleEffect, RuleId};
 use troupe_protocol::server::ServerName;
 
@@ -25,16 +24,9 @@ impl UserDirectory {
         lists.find(|rule| BTreeSet::from_iter(&rule.definition.callers) == callers)
     }
 
-    /// The lists and grants that are removed with a user, because they name no other caller. Those of an active user with an account stay: the
-    /// person could sign in again, and would have every server.
+    /// The lists and grants that are removed with a user, because they name no other caller.
     pub(super) fn server_lists_ending_with(&self, gone: &RuleCaller) -> Vec<RuleId> {
-        let RuleCaller::User(name) = gone else {
-            return Vec::new();
-        };
-        if self
-            .user_named(name)
-            .is_ok_and(|user| is_active(user) && !user.account_ids().is_empty())
-        {
+        if !matches!(gone, RuleCaller::User(_)) {
             return Vec::new();
         }
         let is_own = |rule: &&AccessRule| {

@@ -25,7 +25,7 @@ pub(in crate::access) const DIRECTORY_TREES: [&str; 7] = [
     DEFAULT_TREE,
     PROOFS_TREE,
 ];
-const RULES_TREE: &str = "access_rules";
+pub(in crate::access) const RULES_TREE: &str = "access_rules";
 pub(in crate::access) const USERS_TREE: &str = "users";
 /// The user that has a name, so that two nodes cannot create users of the same name.
 const USER_NAMES_TREE: &str = "user_names";
@@ -37,7 +37,7 @@ const DEFAULT_KEY: &str = "servers";
 /// A copy that keeps these fields. Without it, the cluster has not been migrated.
 const COPY_KEY: &str = "whole";
 pub(in crate::access) const PROOFS_TREE: &str = "account_proofs";
-/// The accounts of users who were deactivated and then removed. Read from the store, and only for accounts without a user.
+/// The accounts of removed users. Read from the store, and only for accounts without a user.
 const BARRED_TREE: &str = "barred_accounts";
 const BARRED_ACCOUNTS_MAX: usize = 100_000;
 const SCHEMA: u16 = 1;
@@ -296,6 +296,7 @@ impl DirectoryTrees {
 
     pub fn guard_withdrawals(&self, batch: &mut RecordBatch) -> Result<(), StoreError> {
         self.users.guard_all_into(batch)?;
+        self.rules.guard_all_into(batch)?;
         for user in self.all_users() {
             for account in user?.account_ids() {
                 if !self.is_barred(account)? {
@@ -314,7 +315,7 @@ impl DirectoryTrees {
             .collect()
     }
 
-    /// Keeps the accounts of a deactivated user out after the user's removal.
+    /// Keeps the accounts of a user out after the user's removal.
     pub fn bar_accounts(&self, batch: &mut RecordBatch, user: &User) -> Result<(), AccessError> {
         for account in user.account_ids() {
             if self.barred.len()? >= BARRED_ACCOUNTS_MAX {

@@ -178,7 +178,7 @@ async fn complete_sign_in(
                 Some(holder) if state.access.policy().load().caller(holder).user().is_some() => {
                     "the user is deactivated"
                 }
-                Some(_) => "the user was deactivated and removed",
+                Some(_) => "the user was removed",
                 None => &problem.detail,
             };
             state.audit_failed_sign_in(from, refused.holder(), &reason);

@@ -3,8 +3,10 @@
 //! # Layout
 //! - here: the draft and its export
 //! - [`users`], [`groups`], [`rules`]: their changes
+//! - [`demotions`]: the rights that a table does not give again
 //! - [`references`]: what follows the rename or removal of another object
 
+mod demotions;
 mod groups;
 mod references;
 mod rules;
@@ -18,6 +20,7 @@ use troupe_protocol::setup::{GroupSetup, Setup, UserSetup};
 use troupe_runtime::clock;
 use troupe_store::RecordBatch;
 
+pub use self::demotions::StatedRights;
 use crate::access::state::AccessState;
 use crate::access::storage::AccessTrees;
 use crate::access::{AccessError, AccessHandle};
@@ -39,6 +42,8 @@ pub struct DirectoryDraft {
     /// The servers that existed before the draft, by their present names.
     former_servers: BTreeSet<String>,
     pub batch: RecordBatch,
+    /// The rights of each user as its file last had them. The caller sets them, and stores them afterwards.
+    pub rights_in_files: BTreeMap<String, StatedRights>,
     /// Where the result differs from what the setup says or suggests.
     pub notes: Vec<String>,
 }
@@ -75,6 +80,7 @@ impl DirectoryDraft {
             stored_default,
             former_servers: access.trees.directory.stored_servers()?,
             batch: RecordBatch::default(),
+            rights_in_files: BTreeMap::new(),
             notes: Vec::new(),
         })
     }

@@ -1,6 +1,5 @@
 //! The changes of users in a draft.
 
-use troupe_policy::is_active;
 use troupe_protocol::access::{NewUser, Principal, Role, RuleCaller, User, UserPatch, listed};
 use troupe_protocol::setup::UserSetup;
 use troupe_runtime::clock;
@@ -17,7 +16,7 @@ impl DirectoryDraft {
         let Ok(known) = directory.user_named(name) else {
             let new = self.new_user(name, wanted, by)?;
             let id = wanted.account_id.unwrap_or(new.id);
-            return self.add_user(User { id, ..new }, wanted);
+            return self.add_user(User { id, ..new }, wanted, wanted.is_deactivated);
         };
         let holder = wanted.account_id.and_then(|id| directory.user(id));
         if wanted.account_id.is_some() && holder.map(|user| user.id) != Some(known.id) {
@@ -48,11 +47,13 @@ impl DirectoryDraft {
             groups: Some(wanted.groups.clone()),
             expires_at: wanted.expires_at.map(Some),
         };
+        let known = known.clone();
+        let patch = self.without_lost_rights(&known, patch);
         let user = User {
             kind: wanted.kind.unwrap_or_default(),
-            ..directory.changed_user(name, &patch)?
+            ..self.state.directory().changed_user(name, &patch)?
         };
-        if user != *known {
+        if user != known {
             if user.role < known.role
                 || (user.is_deactivated && !known.is_deactivated)
                 || user.expires_at > known.expires_at
@@ -86,6 +87,8 @@ impl DirectoryDraft {
                 new.role
             ));
         }
+        // The removal has barred the accounts of an active user, too.
+        let is_deactivated = wanted.is_deactivated.unwrap_or(former.is_deactivated);
         let user = User {
             name: new.name,
             kind: new.kind,
@@ -94,7 +97,7 @@ impl DirectoryDraft {
             expires_at: new.expires_at.or(former.expires_at),
             ..former
         };
-        self.add_user(user, wanted)
+        self.add_user(user, wanted, Some(is_deactivated))
     }
 
     /// What a file says about a user, without what would undo the changes of an identity provider.
@@ -150,13 +153,20 @@ impl DirectoryDraft {
         self.state.directory().new_user(&new, by, clock::now())
     }
 
-    fn add_user(&mut self, user: User, wanted: &UserSetup) -> Result<(), AccessError> {
+    fn add_user(&mut self, user: User, wanted: &UserSetup, is_deactivated: Option<bool>) -> Result<(), AccessError> {
         let user = self
             .trees
-            .add_user(&self.state, &mut self.batch, user, wanted.is_deactivated)?;
+            .add_user(&self.state, &mut self.batch, user, is_deactivated)?;
+        let stated = UserPatch {
+            role: Some(user.role),
+            is_deactivated: wanted.is_deactivated,
+            groups: Some(user.groups.clone()),
+            expires_at: None,
+        };
+        self.state_rights(&user.name, &stated);
         if user.is_deactivated && wanted.is_deactivated.is_none() {
             self.notes.push(format!(
-                "users.{}: the user was deactivated before the removal, and stays so until `troupe user activate`",
+                "users.{}: the user was removed or deactivated, and stays deactivated until `troupe user activate`",
                 user.name
             ));
         }
@@ -186,12 +196,6 @@ impl DirectoryDraft {
         self.notes.extend(self.note_on_descendants(&user));
         self.follow_removal(&RuleCaller::User(name.to_owned()));
         self.state.directory_mut().drop_user(user.id);
-        if is_active(&user) && !user.account_ids().is_empty() {
-            self.notes.push(format!(
-                "users.{name}: the person can sign in again as a new user; `troupe user deactivate` before the \
-                 removal prevents that"
-            ));
-        }
         Ok(user)
     }
 
