@@ -157,7 +157,13 @@ pub fn upstreams(
     let settings = &config.upstream;
     let mut launcher = Launcher::new(OWN_PROGRAM.into(), data, settings.sandbox_proxy);
     let mut secrets = config.secret_paths();
-    secrets.extend(troupe_machine::login_folder());
+    if let Some(folder) = troupe_machine::login_folder() {
+        // A folder that exists is hidden before a first login writes to it. Where it cannot be created, no login is saved.
+        if !folder.starts_with(data) {
+            let _ = std::fs::create_dir_all(&folder);
+        }
+        secrets.push(folder);
+    }
     launcher.confiner.hide(secrets);
     UpstreamSettings {
         message_bytes_max: settings.message_bytes_max.count(),

@@ -10,7 +10,7 @@ use axum::{Json, Router};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use troupe_tests::cluster::SETTLED_WITHIN;
-use troupe_tests::{ClusterOptions, CollectorStandIn, Node, eventually};
+use troupe_tests::{ClusterOptions, CollectorStandIn, Node, NodeOptions, eventually};
 
 #[derive(Default)]
 struct Webhook {
@@ -81,7 +81,7 @@ async fn delivery_outlasts_an_outage_of_the_receiver_and_the_death_of_the_leader
 #[tokio::test]
 async fn an_export_has_all_pages_and_a_large_apply_gives_few_events() {
     const LIMITS: usize = 520;
-    let node = Node::start().await;
+    let node = NodeOptions::default().real_access_default().start().await;
     let mut setup = String::new();
     for number in 0..LIMITS {
         setup += &format!("[limits.limit-{number}]\ncalls = 5\nper = \"minute\"\n");

@@ -114,7 +114,7 @@ impl Node {
             self.key = node::admin_key(&data).expect("the administrator's key");
             self.api = self.api.with_key(Some(&self.key));
         }
-        let is_tested = self.options.program.is_none();
+        let is_tested = self.options.program.as_deref().is_none_or(|program| program == binary::path());
         if std::mem::take(&mut self.is_founding) && is_tested && !self.options.keeps_access_default {
             self.open_new_servers().await;
         }

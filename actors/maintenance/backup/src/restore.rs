@@ -151,7 +151,7 @@ impl Backups {
         let (mut records, filter) = self
             .write_records(attempt, &request.by, request.undoes_withdrawals, deadline)
             .await?;
-        let closed_servers = Some(closed_servers).filter(|_| !request.undoes_withdrawals);
+        let closed_servers = (!request.undoes_withdrawals).then_some(closed_servers);
         let kept_closed = self.access.keep_closed(closed_servers.unwrap_or_default()).await;
         let joined = examined.counts.audit_head.clone();
         let replaced = audited.replaced_in(&self.audited_records().await?);

@@ -2,7 +2,6 @@
 //!
 //! The node does this, and not the client, because the change deletes the secrets of the former command or URL.
 
-use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,9 +11,10 @@ use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::health::HealthStatus;
 use troupe_protocol::server::{ServerEntry, ServerName, ServerPatch, Transport};
 use troupe_protocol::time::Timestamp;
-use troupe_registry::{RegistryError, TakenBack, WayBack};
+use troupe_registry::{RegistryError, WayBack};
 use troupe_runtime::{Deadline, acting, blocking, clock};
 
+use crate::error::TakeBackOutcome;
 use crate::installer::CatalogInstaller;
 use crate::{CatalogError, Catalogs};
 
@@ -63,37 +63,6 @@ fn interrupted() -> RegistryError {
     RegistryError::Unavailable {
         code: Code::WriteOutcomeUnknown,
         detail: "the change was interrupted; see `troupe server show`".to_owned(),
-    }
-}
-
-/// The state of a server after its change was taken back.
-#[derive(Debug)]
-pub struct TakeBackOutcome {
-    taken_back: TakenBack,
-    is_working: bool,
-    /// The server's name, if its home folder may have been changed by the failed start.
-    unrestored: Option<ServerName>,
-}
-
-impl fmt::Display for TakeBackOutcome {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self.taken_back {
-            TakenBack::Transport => {
-                "it has its former command or URL again; other options of the change stay"
-            }
-            TakenBack::Everything => "the whole change was taken back",
-        })?;
-        if !self.is_working {
-            f.write_str(". It does not start with its former command or URL either")?;
-        }
-        if let Some(name) = &self.unrestored {
-            write!(
-                f,
-                ". Its home folder is as the failed start has left it; `troupe catalog upgrade {name} --undo --restore-files` \
-                 brings back the earlier one"
-            )?;
-        }
-        Ok(())
     }
 }
 

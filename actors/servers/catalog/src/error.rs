@@ -1,12 +1,13 @@
 //! What can be wrong with a request about catalogues.
 
+use std::fmt;
+
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::sandbox::SandboxRefusal;
 use troupe_protocol::server::ServerName;
-use troupe_registry::RegistryError;
+use troupe_registry::{RegistryError, TakenBack};
 use troupe_store::{StoreError, WriteError};
 
-use crate::checked_change::TakeBackOutcome;
 
 #[derive(Debug, thiserror::Error)]
 pub enum CatalogError {
@@ -87,3 +88,35 @@ impl Coded for CatalogError {
         }
     }
 }
+
+/// The state of a server after its change was taken back.
+#[derive(Debug)]
+pub struct TakeBackOutcome {
+    pub(crate) taken_back: TakenBack,
+    pub(crate) is_working: bool,
+    /// The server's name, if its home folder may have been changed by the failed start.
+    pub(crate) unrestored: Option<ServerName>,
+}
+
+impl fmt::Display for TakeBackOutcome {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self.taken_back {
+            TakenBack::Transport => {
+                "it has its former command or URL again; other options of the change stay"
+            }
+            TakenBack::Everything => "the whole change was taken back",
+        })?;
+        if !self.is_working {
+            f.write_str(". It does not start with its former command or URL either")?;
+        }
+        if let Some(name) = &self.unrestored {
+            write!(
+                f,
+                ". Its home folder is as the failed start has left it; `troupe catalog upgrade {name} --undo --restore-files` \
+                 brings back the earlier one"
+            )?;
+        }
+        Ok(())
+    }
+}
+

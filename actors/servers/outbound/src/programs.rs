@@ -40,7 +40,8 @@ pub fn installs_packages(command: &str, args: &[String]) -> bool {
 pub fn container_tool(command: &str, args: &[String]) -> Option<&'static str> {
     let is_program = |word: &str, name: &str| Path::new(word).ends_with(name);
     let is_wrapper = WRAPPERS.iter().any(|wrapper| is_program(command, wrapper));
-    let wrapped = args.iter().filter(|_| is_wrapper).flat_map(|arg| arg.split_whitespace());
+    let wrapped = if is_wrapper { args } else { &[] };
+    let wrapped = wrapped.iter().flat_map(|arg| arg.split_whitespace());
     let mut programs = std::iter::once(command).chain(wrapped);
     programs.find_map(|word| CONTAINER_TOOLS.into_iter().find(|tool| is_program(word, tool)))
 }

@@ -113,7 +113,7 @@ impl CommandHome {
 
     /// What overrides the node's working directory.
     pub fn working_folder(&self) -> Option<PathBuf> {
-        self.folder().filter(|_| self.replaces_working_folder)
+        if self.replaces_working_folder { self.folder() } else { None }
     }
 
     /// The folder in the data folder, once commands use it.
@@ -130,7 +130,7 @@ impl CommandHome {
 
     /// The `HOME` of a command that sets none, on any node.
     pub fn of_commands(&self) -> PathBuf {
-        let own = self.folder().filter(|_| self.replaces_home);
+        let own = if self.replaces_home { self.folder() } else { None };
         own.or_else(env::home_dir).unwrap_or_default()
     }
 

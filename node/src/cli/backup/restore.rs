@@ -208,7 +208,8 @@ fn describe(file: &Path, restored: &Restored) -> String {
         let _ = write!(
             text,
             "\nthe restored key {:?} is now named {:?}, because this cluster already has a key with the old name. The \
-             renamed key stays valid, and keeps its role, documents and conversations. To revoke the key:\n  \
+             renamed key stays valid, and keeps its role, documents and conversations: only that key sees them, and it is \
+             the one that you used in the old cluster. Once you no longer need them, revoke the key:\n  \
              troupe key revoke {:?}",
             key.from, key.to, key.to
         );

@@ -57,6 +57,8 @@ impl Shelf {
             collection,
             "--key",
             key,
+            // Each node has a folder of its own.
+            "--yes",
         ])
         .await
     }

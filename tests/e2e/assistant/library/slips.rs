@@ -251,3 +251,20 @@ async fn attachments_stay_separate() {
     .await;
     assert_eq!(both.status, 422);
 }
+
+#[tokio::test]
+async fn the_collection_of_a_revoked_key_can_be_taken_over() {
+    let node = Node::start().await;
+    let new = serde_json::json!({ "name": "former", "role": "user" });
+    let key = node.api.post("/api/v1/keys", &new).await.ok();
+    let file = node.scratch().join("hours.txt");
+    std::fs::write(&file, "Open on Mondays.").unwrap();
+    let add = ["document", "add", file.to_str().unwrap(), "--collection", "staff"];
+    troupe_tests::cli::run_with_key(&node.data(), key["key"].as_str(), &add).await.ok();
+    let take_over = ["document", "collection", "staff", "--take-over"];
+    node.cli(&take_over).await.failed();
+    node.cli(&["key", "revoke", "former"]).await.ok();
+    node.cli(&take_over).await.ok();
+    let shown = node.cli(&["document", "show", "staff/hours.txt"]).await.ok();
+    assert!(shown.contains("Open on Mondays."), "{shown}");
+}

@@ -79,7 +79,6 @@ impl Machine {
         let data: PathBuf = home.join(data).components().collect();
         let passphrase = root.join("etc/passphrase");
         save_secret(&passphrase);
-        save_secret(&home.join(".config/troupe/login.json"));
         fs::create_dir_all(home.join("notes")).unwrap();
         fs::write(home.join("notes/hours.txt"), "Open on Mondays.").unwrap();
         symlink(&data, root.join("link")).unwrap();
@@ -119,14 +118,17 @@ impl Machine {
     }
 
     async fn assert_hides_secrets(&self, caller: &Api) {
+        // The first login may come after the server's start.
+        let login = self.home.join(".config/troupe/login.json");
+        save_secret(&login);
         let data = self.node.data();
         let key = data.join("admin.key");
         let through_node = format!("/proc/{}/root{}", self.node.pid(), key.display());
         let files = [
+            login,
             key.clone(),
             through_node.into(),
             self.home.with_file_name("link").join("admin.key"),
-            self.home.join(".config/troupe/login.json"),
             self.passphrase.clone(),
         ];
         for path in files.into_iter().chain(self.variables()) {

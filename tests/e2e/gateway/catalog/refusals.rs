@@ -127,7 +127,7 @@ async fn adding_a_server_only_proposes_permissions() {
 }
 
 #[tokio::test]
-async fn an_import_offers_the_sandbox_once_and_grants_the_paths_of_its_entries() {
+async fn an_import_into_the_sandbox_grants_the_paths_of_its_entries() {
     let Some(_) = parts::sandbox() else { return };
     let node = Node::start().await;
     // Troupe proposes no path in /dev, where the tests have their temporary folders.
@@ -142,8 +142,7 @@ async fn an_import_offers_the_sandbox_once_and_grants_the_paths_of_its_entries()
         )
         .unwrap();
     }
-    let output = printed(&node, &format!("server import {file}")).await;
-    assert_eq!(output.matches("With --sandbox").count(), 1, "{output}");
+    printed(&node, &format!("server import {file}")).await;
     call(&node, "one", "read", &other).await.unwrap();
 
     let import = format!("server import --sandbox {file}");

@@ -193,7 +193,7 @@ async fn assert_confined(runner: Vec<String>, user: impl Fn(&str) -> bool) -> (N
         format!("--allow-read {root}readable --allow-write {root}writable --allow-host localhost:{port}");
     node.add_server_with("confined", &permissions.split(' ').collect::<Vec<_>>(), &command)
         .await;
-    node.add_server_with("control", &["--cwd", &root], &command).await;
+    node.add_server_with("control", &["--cwd", &root, "--unconfined"], &command).await;
     for (server, expected) in [("confined", false), ("control", true)] {
         assert!(user(&call(&node, server, "own", "user").await.unwrap()));
         assert_all(
@@ -222,7 +222,7 @@ async fn a_server_of_root_gets_only_what_is_allowed() {
     let shown = run(&node, "server show confined").await.ok();
     assert_has(&shown, &["--allow-host localhost:", "network namespace"]);
     assert!(!shown.contains("NOT HELD"), "{shown}");
-    assert_has(&run(&node, "status").await.ok(), &["--sandbox"]);
+    assert_has(&run(&node, "server show control").await.ok(), &["--sandbox"]);
     assert_has(&run(&node, "doctor").await.stdout, &["sandbox: files"]);
 }
 

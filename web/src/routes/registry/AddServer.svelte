@@ -269,7 +269,7 @@
       </div>
       <div>
         <label class="flex items-center gap-2 text-sm font-medium"><input type="checkbox" aria-describedby="{id}-sandbox-hint" bind:checked={process.isSandboxed} />Run in a sandbox</label>
-        <p id="{id}-sandbox-hint" class="hint">{process.isSandboxed ? "Each command can read only the paths and reach only the URLs in its entry. Its versions are locked." : "The commands can use everything that the node can, including the data folder with all secrets."}</p>
+        <p id="{id}-sandbox-hint" class="hint">{process.isSandboxed ? "Each command can read only the paths and reach only the URLs in its entry. Its versions are locked." : "The commands have the files and the network of the node's user."}</p>
       </div>
     {/if}
 

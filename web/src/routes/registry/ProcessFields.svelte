@@ -16,7 +16,7 @@
   <div>
     <label class="flex items-center gap-2 text-sm font-medium"><input type="checkbox" aria-describedby="{id}-hint" bind:checked={form.isSandboxed} />Run in a sandbox</label>
     <p id="{id}-hint" class="hint">
-      {#if !form.isSandboxed}The server can use everything that the node can, including the data folder with all secrets.
+      {#if !form.isSandboxed}The server has the files and the network of the node's user.
       {:else if canSandbox}The server can use system files, its own package, a private home folder, and what you list here: one path or host in each line.
       {:else}This package cannot run in the sandbox. Clear the checkbox to install it.{/if}
     </p>

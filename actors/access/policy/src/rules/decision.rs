@@ -360,9 +360,15 @@ impl Policy {
         self.user(id?)
     }
 
-    /// Whether the identity is that of a user who no longer exists. A policy that has not been loaded knows of no removal.
-    pub fn is_removed_user(&self, identity: &str) -> bool {
-        self.keys.is_some() && identity.starts_with("account:") && self.user_of(identity).is_none()
+    /// Whether the identity is that of a removed user or a revoked key. A policy that has not been loaded knows of no removal.
+    pub fn is_removed(&self, identity: &str) -> bool {
+        let Some(keys) = &self.keys else {
+            return false;
+        };
+        match identity.parse::<KeyId>() {
+            Ok(key) => !keys.contains_key(&key),
+            Err(_) => identity.starts_with("account:") && self.user_of(identity).is_none(),
+        }
     }
 
     /// All users, in no order.

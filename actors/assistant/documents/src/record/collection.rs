@@ -67,7 +67,7 @@ impl CollectionRecord {
     }
 
     pub fn lacks_owner(&self, policy: &Policy) -> bool {
-        self.is_orphaned || policy.is_removed_user(self.owner.identity())
+        self.is_orphaned || policy.is_removed(self.owner.identity())
     }
 
     /// No role makes a reader, but an administrator who reads may also write.

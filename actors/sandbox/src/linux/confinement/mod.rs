@@ -30,9 +30,10 @@ use secrets::{FoundSecrets, SecretPaths};
 
 pub(super) const SOCKET_PREFIX: &str = "troupe-confinement-";
 /// What package tools, browsers and `mcp-remote` create in a home at their first start.
-const TOOL_FOLDERS: [&str; 11] = [
+const TOOL_FOLDERS: [&str; 12] = [
     ".cache",
-    ".config",
+    ".config/chromium",
+    ".config/google-chrome",
     ".local/bin",
     ".local/share/pipx",
     ".local/share/pki",

@@ -98,7 +98,10 @@ pub(super) async fn run(client: &Client, args: RevokeArgs, output: Output) -> Re
 
 /// Shows a person at a terminal which keys end with this one. Returns whether the person has agreed to that.
 async fn confirm_own_descendants(client: &Client, id: &str, output: Output) -> Result<bool, CliError> {
-    let Some(id) = id.parse().ok().filter(|_| has_terminal()) else {
+    if !has_terminal() {
+        return Ok(false);
+    }
+    let Ok(id) = id.parse() else {
         return Ok(false);
     };
     let request = NewKeyRevocation {

@@ -118,7 +118,7 @@ pub async fn run(
     let [names, disabled]: [Vec<String>; 2] = ["names", "disabled_names"]
         .map(|member| serde_json::from_value(answer[member].clone()).unwrap_or_default());
     output.show(answer, |report| describe_import(report, args.dry_run))?;
-    if let Some(timeout) = args.wait.timeout().filter(|_| !args.dry_run) {
+    if !args.dry_run && let Some(timeout) = args.wait.timeout() {
         let started = names.iter().filter(|name| !disabled.contains(name));
         let failed = start::wait_for_servers(client, started, timeout, output).await;
         if !failed.is_empty() {
@@ -156,9 +156,10 @@ fn identify_file(file: &Path) -> Option<String> {
     if let Some(url) = url_of(file) {
         return Some(url.into());
     }
-    let file = std::path::absolute(file)
-        .ok()
-        .filter(|_| file != Path::new("-"))?;
+    if file == Path::new("-") {
+        return None;
+    }
+    let file = std::path::absolute(file).ok()?;
     // A link to the file is not followed, because tools for dotfiles point it at each new version.
     let folder = file.parent()?.canonicalize().ok()?;
     let is_descriptor =

@@ -315,7 +315,7 @@ async fn send_patch(
     output: Output,
 ) -> Result<Value, CliError> {
     let path = ["servers", name];
-    let Some(timeout) = wait.timeout().filter(|_| patch.names_command_or_url()) else {
+    let (Some(timeout), true) = (wait.timeout(), patch.names_command_or_url()) else {
         return client.patch(&path, patch).await;
     };
     let query = [("wait_ms", timeout.as_millis().to_string())];

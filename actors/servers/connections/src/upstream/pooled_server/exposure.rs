@@ -36,7 +36,10 @@ impl PooledServer {
         id: u64,
         method: &str,
     ) -> Option<&'a Exposure> {
-        let exposure = connection.exposure().filter(|_| !is_recorded(method))?;
+        let exposure = connection.exposure()?;
+        if is_recorded(method) {
+            return None;
+        }
         let principal = self.calls.principal_of(id)?;
         (!self.gate.acts_for_admin(&principal)).then_some(exposure)
     }

@@ -239,7 +239,7 @@ impl ImportPlanner<'_> {
             self.keep(&name, record, sealed);
             return Ok(());
         }
-        if let Some(objection) = source.objection().filter(|_| !may_replace) {
+        if !may_replace && let Some(objection) = source.objection() {
             self.report.rejected.push(RejectedImport {
                 index: as_u32(item.index),
                 name: name.to_string(),
