@@ -98,6 +98,7 @@ test("a setting hides error messages from operators", async () => {
   const call = await node.mcp(node.key);
   for (let count = 0; count < 20; count++) await call("billing__list_invoices", { all: true });
   const { key } = await node.send("POST", "/api/v1/keys", { name: "on-call", role: "operator" });
+  await node.cli("access", "allow", "key:on-call", "billing");
   const read = async (path, key) => (await fetch(`${node.base}/api/v1/${path}`, { headers: { authorization: `Bearer ${key}` } })).text();
   await assertEventually(async () => assert.match(await read("overview", key), /calls_failing/));
   for (const path of ["call-history", "call-history/calls"]) assert.match(await read(path, node.key), /too many/);

@@ -35,13 +35,13 @@ use troupe_protocol::sandbox::{PermissionKind, Restriction};
 pub use hosts::HostRule;
 #[cfg(target_os = "linux")]
 pub use linux::{
-    ConfinedLaunch, ConfinedProcess, Confiner, Launch, Launcher, Refusals, RunningSandbox, copy_missing,
-    restrict_to_streams, serve,
+    ConfinedLaunch, ConfinedProcess, Launch, Launcher, ProcessConfiner, Refusals, RunningSandbox,
+    copy_missing, restrict_to_streams, serve,
 };
 #[cfg(not(target_os = "linux"))]
 pub use unsupported::{
-    ConfinedLaunch, ConfinedProcess, Confiner, Launch, Launcher, Refusals, RunningSandbox, copy_missing,
-    restrict_to_streams, serve,
+    ConfinedLaunch, ConfinedProcess, Launch, Launcher, ProcessConfiner, Refusals, RunningSandbox,
+    copy_missing, restrict_to_streams, serve,
 };
 
 /// The hidden command that restricts itself and executes a program. Its argument is the name of the node's socket.

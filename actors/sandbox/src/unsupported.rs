@@ -14,10 +14,10 @@ const REASON: &str = "the sandbox requires Linux; on this system, servers, scrip
 
 #[derive(Debug)]
 pub struct Launcher {
-    pub confiner: Confiner,
+    pub confiner: ProcessConfiner,
 }
 #[derive(Debug)]
-pub struct Confiner;
+pub struct ProcessConfiner;
 pub enum ConfinedLaunch {}
 pub enum ConfinedProcess {}
 pub enum Launch {}
@@ -26,7 +26,9 @@ pub enum Refusals {}
 
 impl Launcher {
     pub fn new(_program: PathBuf, _data: &Path, _accepts_proxy: bool) -> Self {
-        Self { confiner: Confiner }
+        Self {
+            confiner: ProcessConfiner,
+        }
     }
 
     pub async fn support(&self) -> Result<SandboxSupport, String> {
@@ -50,7 +52,7 @@ impl Launcher {
     }
 }
 
-impl Confiner {
+impl ProcessConfiner {
     pub fn hide(&mut self, _secrets: Vec<PathBuf>) {}
 
     pub async fn means(&self) -> Option<ConfinementMeans> {

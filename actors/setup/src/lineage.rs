@@ -13,9 +13,9 @@ use crate::files::ParsedFiles;
 use crate::{ApplyOptions, FOLDER_SOURCE, ObjectId, ObjectSources, SINGLE_TABLES, SetupError};
 
 /// The lineages of their source that files continue.
-pub(super) struct Lineages(BTreeSet<u32>);
+pub(super) struct ContinuedLineages(BTreeSet<u32>);
 
-impl Lineages {
+impl ContinuedLineages {
     pub fn continued_by(order: &ApplyOptions, wanted: &Setup, sources: &ObjectSources) -> Self {
         let of_source = || sources.iter().filter(|(_, record)| record.source == order.source);
         let all: BTreeSet<u32> = of_source().map(|(_, record)| record.lineage).collect();

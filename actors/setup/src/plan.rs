@@ -14,7 +14,7 @@ use crate::draft::SetupDraft;
 use crate::expectations::{SetupState, SetupTransition, storable};
 use crate::files::{FileFault, printable};
 use crate::former::{AppliedRenames, of_other_source, suspected_renames};
-use crate::lineage::Lineages;
+use crate::lineage::ContinuedLineages;
 use crate::names::KnownNames;
 use crate::rights::{self, openness};
 use crate::risks::notes_on_settings;
@@ -55,7 +55,8 @@ impl SetupPlanner<'_> {
         let source = &order.source;
         let by = &order.by;
         let mut sources = std::mem::take(&mut renamed.sources);
-        draft.directory.rights_in_files = crate::progress::rights_in_files(&mut sources, &draft.renames, &before);
+        draft.directory.rights_in_files =
+            crate::progress::rights_in_files(&mut sources, &draft.renames, &before);
         draft.registry.enabled_in_files = crate::progress::enabled_in_files(&sources);
         let objects = objects_of(&before);
         let former_policy = draft.directory.policy();
@@ -68,7 +69,7 @@ impl SetupPlanner<'_> {
         } else {
             BTreeSet::new()
         };
-        let lineages = Lineages::continued_by(order, wanted, &sources);
+        let lineages = ContinuedLineages::continued_by(order, wanted, &sources);
         lineages.check_pruned(source, &sources, &pruned)?;
         draft.restores = self
             .setups

@@ -160,7 +160,9 @@ pub(super) fn rights_in_files(
 ) -> BTreeMap<String, StatedRights> {
     let mut all = BTreeMap::new();
     for ((_, name), record) in sources {
-        let Some(rights) = &mut record.rights else { continue };
+        let Some(rights) = &mut record.rights else {
+            continue;
+        };
         for rename in renames.iter().filter(|rename| rename.table == "groups") {
             for group in rights.groups.iter_mut().filter(|group| **group == rename.old) {
                 group.clone_from(&rename.new);

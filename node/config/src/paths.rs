@@ -33,8 +33,12 @@ impl Config {
 fn add_secret_files(name: &str, value: &Value, paths: &mut Vec<String>) {
     let is_secret = name.ends_with("_file") && !PUBLIC_FILES.contains(&name) && name != SERVICE_ACCOUNT_FILE;
     match value {
-        Value::Table(section) => section.iter().for_each(|(name, value)| add_secret_files(name, value, paths)),
-        Value::Array(values) => values.iter().for_each(|value| add_secret_files(name, value, paths)),
+        Value::Table(section) => section
+            .iter()
+            .for_each(|(name, value)| add_secret_files(name, value, paths)),
+        Value::Array(values) => values
+            .iter()
+            .for_each(|value| add_secret_files(name, value, paths)),
         Value::String(path) if is_secret => paths.push(path.clone()),
         _ => {}
     }
@@ -96,6 +100,9 @@ mod tests {
         "#;
         let mut paths = toml::from_str::<Config>(settings).unwrap().secret_paths();
         paths.sort();
-        assert_eq!(paths, ["/passphrase", "/run/secrets", "/tls/key.pem", "/token"].map(PathBuf::from));
+        assert_eq!(
+            paths,
+            ["/passphrase", "/run/secrets", "/tls/key.pem", "/token"].map(PathBuf::from)
+        );
     }
 }

@@ -58,7 +58,11 @@ pub fn login_folder() -> Option<PathBuf> {
     let chosen = env::var_os("XDG_CONFIG_HOME")
         .map(PathBuf::from)
         .filter(|folder| folder.is_absolute());
-    Some(chosen.or_else(|| Some(env::home_dir()?.join(".config")))?.join("troupe"))
+    Some(
+        chosen
+            .or_else(|| Some(env::home_dir()?.join(".config")))?
+            .join("troupe"),
+    )
 }
 
 /// Whether this process runs in a container.

@@ -190,11 +190,7 @@ pub fn upstreams(
         library_age_min: Duration::from_hours(24 * settings.library_age_days_min.get()),
         stored_lists: Some(Arc::new(stored_lists)),
         stored_sessions: Some(Arc::new(sessions)),
-        server_files: Some(Arc::new(ServerFiles::new(
-            data,
-            launcher,
-            servers,
-        ))),
+        server_files: Some(Arc::new(ServerFiles::new(data, launcher, servers))),
     }
 }
 

@@ -20,9 +20,7 @@ fn basket() -> Option<(CommandLine, String)> {
 }
 
 async fn register(node: &Node, url: &str) {
-    let added = node
-        .cli(&["server", "add", "shop", "--url", url])
-        .await;
+    let added = node.cli(&["server", "add", "shop", "--url", url]).await;
     added.ok();
 }
 

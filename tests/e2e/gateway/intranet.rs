@@ -35,16 +35,9 @@ async fn start(files: &[&str]) -> (ServerProcess, String) {
 async fn a_server_gets_each_callers_name_and_only_the_balancers_cookie() {
     let node = Node::start().await;
     let (_server, url) = start(&[]).await;
-    node.cli(&[
-        "server",
-        "add",
-        "crm",
-        "--url",
-        &format!("{url}/mcp"),
-        NAMED,
-    ])
-    .await
-    .ok();
+    node.cli(&["server", "add", "crm", "--url", &format!("{url}/mcp"), NAMED])
+        .await
+        .ok();
     node.cli(&["user", "add", "ada"]).await.ok();
     for (key, seen) in [
         (&["boss", "--user", "ada"][..], "ada replica=2"),

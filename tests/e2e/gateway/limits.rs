@@ -426,6 +426,7 @@ async fn a_call_names_the_rule_key_or_approver_that_decided_it() {
     node.wait_audited("action=calls", id).await;
 
     let rule = set_rule("ask", "echo").await;
+    node.cli(&["access", "allow", "everyone", "shop"]).await.ok();
     let reject = async {
         let pending = async || {
             let approvals = admin.get("/api/v1/approvals").await.ok();

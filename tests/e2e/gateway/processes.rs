@@ -20,16 +20,9 @@ async fn work(node: &Node, server: &str, seconds: u32) -> String {
 #[tokio::test]
 async fn clients_with_different_capabilities_use_one_process() {
     let node = Node::start().await;
-    node.cli(&[
-        "server",
-        "add",
-        "one",
-        "--",
-        "python3",
-        "servers/serial.py",
-    ])
-    .await
-    .ok();
+    node.cli(&["server", "add", "one", "--", "python3", "servers/serial.py"])
+        .await
+        .ok();
     let detail = node.api.get("/api/v1/servers/one").await.ok();
     assert_eq!(
         detail["operation"]["transport"]["cwd"],
@@ -218,14 +211,7 @@ async fn a_check_after_a_change_waits_for_the_new_connection() {
     let starter = "node/upstreams/.starter";
     node.cli(&["actor", "suspend", starter]).await.ok();
 
-    let set = [
-        "server",
-        "set",
-        "one",
-        "--",
-        "python3",
-        SERIAL,
-    ];
+    let set = ["server", "set", "one", "--", "python3", SERIAL];
     let resuming = async {
         node.wait_status("one", "testing").await;
         node.cli(&["actor", "resume", starter]).await.ok();

@@ -449,7 +449,11 @@ async fn a_new_server_does_not_take_the_name_of_a_virtual_one() {
     let refused = node.cli(&["server", "add", "v", "--", FIXTURE]).await.failed();
     assert!(refused.contains("the name of a virtual server"), "{refused}");
     let file = node.scratch().join("mcp.json");
-    std::fs::write(&file, json!({ "mcpServers": { "v": { "command": FIXTURE } } }).to_string()).unwrap();
+    std::fs::write(
+        &file,
+        json!({ "mcpServers": { "v": { "command": FIXTURE } } }).to_string(),
+    )
+    .unwrap();
     let imported = node.cli(&["server", "import", file.to_str().unwrap()]).await;
     assert_eq!(imported.code, Some(1), "{imported:?}");
     assert_eq!(node.api.get("/api/v1/servers/v").await.status, 404);

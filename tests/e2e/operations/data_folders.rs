@@ -275,7 +275,7 @@ const SERVER: &str = "added";
 
 async fn takes_changes(node: &Node, expected: &Value) {
     let command = ["python3", "-c", "pass"].map(str::to_owned);
-    let mut arguments = vec!["server", "add", SERVER, "--"];
+    let mut arguments = vec!["server", "add", SERVER, "--wait", "0", "--"];
     arguments.extend(command.iter().map(String::as_str));
     node.cli(&arguments).await.ok();
     let talk = expected["talks"][0]["id"].as_str().expect("an id");

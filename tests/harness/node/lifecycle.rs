@@ -114,7 +114,11 @@ impl Node {
             self.key = node::admin_key(&data).expect("the administrator's key");
             self.api = self.api.with_key(Some(&self.key));
         }
-        let is_tested = self.options.program.as_deref().is_none_or(|program| program == binary::path());
+        let is_tested = self
+            .options
+            .program
+            .as_deref()
+            .is_none_or(|program| program == binary::path());
         if std::mem::take(&mut self.is_founding) && is_tested && !self.options.keeps_access_default {
             self.open_new_servers().await;
         }
@@ -124,7 +128,10 @@ impl Node {
     async fn open_new_servers(&self) {
         const PATH: &str = "/api/v1/access/default";
         if self.api.try_get(PATH).await == Some(serde_json::json!({ "closed": true, "admins": true })) {
-            self.api.put(PATH, &serde_json::json!({ "closed": false })).await.ok();
+            self.api
+                .put(PATH, &serde_json::json!({ "closed": false }))
+                .await
+                .ok();
         }
     }
 

@@ -12,7 +12,7 @@ use ulid::Ulid;
 
 use super::error::DocumentError;
 use super::handle::DocumentsHandle;
-use super::record::{DocumentRecord, ProcessingStage, Replacement, Uploader};
+use super::record::{DocumentRecord, ProcessingStage, Uploader, VersionReplacement};
 use crate::attachments::{ProducedFile, ResultFileStore};
 use crate::handle::upload::{NewDocument, UploadMode, file_name, media_type_of};
 
@@ -70,7 +70,7 @@ impl ProducedFiles {
         };
         let writer = self.documents.writer();
         let added = writer
-            .store(record, &Replacement::default(), new.file, principal)
+            .store(record, &VersionReplacement::default(), new.file, principal)
             .await?;
         Ok(Attachment {
             id: added.id,

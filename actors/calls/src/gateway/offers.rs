@@ -192,7 +192,9 @@ pub(super) fn offers(server: &VirtualServer, kind: VirtualKind, lists: &MemberLi
     for (behind, tools) in lists {
         let is_whole = server.wholes(kind).any(|item| item.server == *behind);
         // An app-only tool could do what the fixed or hidden arguments forbid.
-        let is_restricted = server.items_of(kind).any(|item| item.server == *behind && item.conceals_any());
+        let is_restricted = server
+            .items_of(kind)
+            .any(|item| item.server == *behind && item.conceals_any());
         if let Ok(tools) = tools
             && !is_whole
             && !is_restricted

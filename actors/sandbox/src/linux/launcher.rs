@@ -15,7 +15,7 @@ use troupe_protocol::sandbox::NODE_REMEDIES;
 use troupe_protocol::server::{Sandbox, SandboxSupport};
 use troupe_runtime::blocking;
 
-use super::confinement::Confiner;
+use super::confinement::ProcessConfiner;
 use super::network::{self, NetworkFilter};
 use super::package::{Overlay, PackageLayer};
 use super::paths::{PathAccess, SandboxPaths};
@@ -41,7 +41,7 @@ pub struct Launcher {
     accepts_proxy: bool,
     support: OnceCell<Result<SandboxSupport, String>>,
     /// For programs without a sandbox.
-    pub confiner: Confiner,
+    pub confiner: ProcessConfiner,
 }
 
 /// A start that is prepared. The caller starts [`Launch::command`] with an empty environment, so that no variable of the server
@@ -75,7 +75,7 @@ impl Launcher {
     /// For a node with this data folder, which no program gets.
     pub fn new(program: PathBuf, data: &Path, accepts_proxy: bool) -> Self {
         Self {
-            confiner: Confiner::new(program.clone(), data),
+            confiner: ProcessConfiner::new(program.clone(), data),
             program,
             data: data.to_owned(),
             accepts_proxy,

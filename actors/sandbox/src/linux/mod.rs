@@ -25,7 +25,7 @@ use rustix::net::{RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, recvmsg}
 use serde::{Deserialize, Serialize};
 use troupe_protocol::server::SandboxSupport;
 
-pub use confinement::{ConfinedLaunch, ConfinedProcess, Confiner};
+pub use confinement::{ConfinedLaunch, ConfinedProcess, ProcessConfiner};
 pub use copy::copy_missing;
 pub use enter::{restrict_to_streams, serve};
 pub use launcher::{Launch, Launcher, RunningSandbox};

@@ -8,7 +8,6 @@ use troupe_protocol::server::ServerName;
 use troupe_registry::{RegistryError, TakenBack};
 use troupe_store::{StoreError, WriteError};
 
-
 #[derive(Debug, thiserror::Error)]
 pub enum CatalogError {
     #[error("catalogue {0} does not exist; see `troupe catalog list`")]
@@ -119,4 +118,3 @@ impl fmt::Display for TakeBackOutcome {
         Ok(())
     }
 }
-

@@ -27,7 +27,7 @@ pub use own_entries::is_own_entry;
 
 use crate::CommandLine;
 use crate::environment::inherited;
-use moving::{Fate, HomeRecord};
+use moving::{EntryPlace, HomeRecord};
 
 /// A folder with one of these is a person's home, which is not rearranged.
 const OF_A_PERSON: [&str; 3] = [".bashrc", ".zshrc", "Desktop"];
@@ -113,7 +113,11 @@ impl CommandHome {
 
     /// What overrides the node's working directory.
     pub fn working_folder(&self) -> Option<PathBuf> {
-        if self.replaces_working_folder { self.folder() } else { None }
+        if self.replaces_working_folder {
+            self.folder()
+        } else {
+            None
+        }
     }
 
     /// The folder in the data folder, once commands use it.
@@ -215,9 +219,9 @@ impl CommandHome {
             let inside =
                 entries.flat_map(|entry| of_node.iter().flat_map(move |path| path.strip_prefix(&entry)));
             match inside.map(|rest| rest.iter().count()).min() {
-                Some(0) => Fate::OfNode,
-                None if !is_of_person => Fate::Moves,
-                _ => Fate::Stays,
+                Some(0) => EntryPlace::OfNode,
+                None if !is_of_person => EntryPlace::Moves,
+                _ => EntryPlace::Stays,
             }
         };
         record.finish(&self.data, fate_of)?;

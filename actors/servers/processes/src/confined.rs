@@ -1,6 +1,6 @@
 //! Starts a command without a sandbox, and keeps the node's secrets from it.
 //!
-//! Where that costs the command nothing, it always applies. Otherwise it waits until somebody else than an administrator may call.
+//! Where that costs the command nothing, it always applies. Otherwise it waits until a caller who is no administrator may call.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -37,7 +37,7 @@ pub enum ConfinementObstacle {
 
 /// Why a process can read the node's secrets. Only administrators may call it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Exposure {
+pub enum SecretExposure {
     /// Nobody else could call it at its start. A new process can be confined.
     UntilShared,
     Unavoidable(ConfinementObstacle),
@@ -45,14 +45,14 @@ pub enum Exposure {
 
 /// What has to live as long as a process without a sandbox. The default is for one in a sandbox.
 #[derive(Default)]
-pub struct Protection {
+pub struct SecretProtection {
     /// Absent if the process is confined, or an administrator has consented.
-    pub exposure: Option<Exposure>,
+    pub exposure: Option<SecretExposure>,
     confined: Option<Box<ConfinedProcess>>,
     _home: Option<HomeUse>,
 }
 
-impl Protection {
+impl SecretProtection {
     /// Keeps it up while the node's secret files change. Returns the reason when the process has to end instead.
     pub async fn lost(&self, process: Option<u32>) -> String {
         match self.confined.as_ref().zip(process) {
@@ -64,7 +64,7 @@ impl Protection {
 
 /// Who may call a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Callers {
+pub enum CommandCallers {
     Administrators,
     Anybody,
     /// With the consent that the command can read the node's secrets.
@@ -75,19 +75,19 @@ pub enum Callers {
 pub async fn start(
     server: &ServerName,
     line: &CommandLine<'_>,
-    callers: Callers,
+    callers: CommandCallers,
     files: Option<&ServerFiles>,
-) -> Result<(ProcessTree, Pipes, Protection), SpawnError> {
+) -> Result<(ProcessTree, Pipes, SecretProtection), SpawnError> {
     let refused = |reason: String| SpawnError::refused(line.command, reason);
     let Some(files) = files else {
         let (tree, pipes) = process::spawn(&program_of(line, None)?).map_err(refused)?;
-        return Ok((tree, pipes, Protection::default()));
+        return Ok((tree, pipes, SecretProtection::default()));
     };
     let home = files.home.enter().await;
     let home = home.map_err(|error| refused(format!("its home folder cannot be prepared: {error}")))?;
-    let mut protection = Protection {
+    let mut protection = SecretProtection {
         _home: Some(home),
-        ..Protection::default()
+        ..SecretProtection::default()
     };
     let followed = files.home.follow(line);
     let followed = CommandLine {
@@ -98,11 +98,11 @@ pub async fn start(
         bundle: line.bundle,
     };
     let program = program_of(&followed, Some(&files.home))?;
-    if callers != Callers::Trusted {
+    if callers != CommandCallers::Trusted {
         protection.exposure = Some(match means_for(&program.path, line.args, files).await {
-            Err(obstacle) => Exposure::Unavoidable(obstacle),
-            Ok(means) if callers == Callers::Administrators && closes_home(means, files) => {
-                Exposure::UntilShared
+            Err(obstacle) => SecretExposure::Unavoidable(obstacle),
+            Ok(means) if callers == CommandCallers::Administrators && closes_home(means, files) => {
+                SecretExposure::UntilShared
             }
             Ok(means) => {
                 let confining = confine(server, program, line.bundle, means, files);
@@ -124,7 +124,11 @@ pub async fn obstacle_of(command: &str, files: &ServerFiles) -> Option<Confineme
     means_for(&program, &[], files).await.err()
 }
 
-async fn means_for(program: &Path, args: &[String], files: &ServerFiles) -> Result<ConfinementMeans, ConfinementObstacle> {
+async fn means_for(
+    program: &Path,
+    args: &[String],
+    files: &ServerFiles,
+) -> Result<ConfinementMeans, ConfinementObstacle> {
     let name_of = |path: &Path| {
         path.file_name()
             .unwrap_or_default()

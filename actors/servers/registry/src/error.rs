@@ -20,7 +20,9 @@ pub enum RegistryError {
     )]
     Exists { name: ServerName },
     /// A virtual server has this name.
-    #[error("{name} is the name of a virtual server, whose allow rules and keys would apply to the new server; choose another name")]
+    #[error(
+        "{name} is the name of a virtual server, whose allow rules and keys would apply to the new server; choose another name"
+    )]
     NameOfVirtualServer { name: ServerName },
     /// Another server has this manifest.
     #[error(
@@ -171,7 +173,9 @@ impl Coded for RegistryError {
         match self {
             Self::InvalidName(_) => Code::InvalidServerName,
             Self::BuiltIn => Code::ServerIsBuiltIn,
-            Self::Exists { .. } | Self::NameOfVirtualServer { .. } | Self::ManifestTaken { .. } => Code::ServerExists,
+            Self::Exists { .. } | Self::NameOfVirtualServer { .. } | Self::ManifestTaken { .. } => {
+                Code::ServerExists
+            }
             Self::NotFound { .. } => Code::ServerNotFound,
             Self::VersionExists { .. } => Code::VersionExists,
             Self::VersionNotFound { .. } => Code::VersionNotFound,

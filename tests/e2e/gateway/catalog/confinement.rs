@@ -15,13 +15,18 @@ const SECRET: &str = "secret-5f1c9a7e";
 
 /// Runs a program as an ordinary user who may create namespaces.
 pub(super) fn with_namespaces() -> Vec<String> {
-    ["unshare", "--map-user=1000", "--map-group=1000"].map(str::to_owned).into()
+    ["unshare", "--map-user=1000", "--map-group=1000"]
+        .map(str::to_owned)
+        .into()
 }
 
 /// Runs a program where neither a user namespace nor a mount namespace can be made.
 pub(super) fn with_landlock_alone() -> Vec<String> {
-    let script = r#"for kind in user mnt; do echo 0 > /proc/sys/user/max_${kind}_namespaces; done && exec "$0" "$@""#;
-    ["unshare", "--map-root-user", "sh", "-c", script].map(str::to_owned).into()
+    let script =
+        r#"for kind in user mnt; do echo 0 > /proc/sys/user/max_${kind}_namespaces; done && exec "$0" "$@""#;
+    ["unshare", "--map-root-user", "sh", "-c", script]
+        .map(str::to_owned)
+        .into()
 }
 
 /// Adds a user who may call this server, and returns the API with her key.
@@ -36,7 +41,10 @@ pub(super) async fn share(node: &Node, server: &str) -> Api {
 /// The text of a tool's result, or of its error.
 async fn call(caller: &Api, server: &str, tool: &str, arguments: Value) -> Result<String, String> {
     let path = format!("/api/v1/servers/{server}/tools/{tool}/call");
-    let answer = caller.post(&path, &json!({ "arguments": arguments })).await.json();
+    let answer = caller
+        .post(&path, &json!({ "arguments": arguments }))
+        .await
+        .json();
     match answer["result"]["content"][0]["text"].as_str() {
         Some(text) if answer["result"]["isError"] != true => Ok(text.to_owned()),
         _ => Err(answer.to_string()),
@@ -44,11 +52,23 @@ async fn call(caller: &Api, server: &str, tool: &str, arguments: Value) -> Resul
 }
 
 async fn read(caller: &Api, path: impl AsRef<Path>) -> Result<String, String> {
-    call(caller, "files", "read_text_file", json!({ "path": path.as_ref() })).await
+    call(
+        caller,
+        "files",
+        "read_text_file",
+        json!({ "path": path.as_ref() }),
+    )
+    .await
 }
 
 async fn write(caller: &Api, path: impl AsRef<Path>) -> Result<String, String> {
-    call(caller, "files", "write_file", json!({ "path": path.as_ref(), "content": "written" })).await
+    call(
+        caller,
+        "files",
+        "write_file",
+        json!({ "path": path.as_ref(), "content": "written" }),
+    )
+    .await
 }
 
 /// As an editor or an agent of a vault does: with a new file.
@@ -95,7 +115,8 @@ impl Machine {
             .await;
         node.add_server("files", &command).await;
         let token = format!("TOKEN={SECRET}");
-        node.add_server_with("other", &["--env", &token], &reaching()).await;
+        node.add_server_with("other", &["--env", &token], &reaching())
+            .await;
         Some(Self {
             node,
             home,
@@ -145,7 +166,10 @@ impl Machine {
             assert!(answer.is_err(), "{folder:?}: {answer:?}");
         }
         let notes = self.home.join("notes");
-        assert_eq!(read(caller, notes.join("hours.txt")).await.unwrap(), "Open on Mondays.");
+        assert_eq!(
+            read(caller, notes.join("hours.txt")).await.unwrap(),
+            "Open on Mondays."
+        );
         write(caller, notes.join("new.txt")).await.unwrap();
         assert_eq!(fs::read_to_string(notes.join("new.txt")).unwrap(), "written");
 
@@ -177,7 +201,9 @@ async fn with_landlock_alone_a_command_is_confined_once_it_is_shared() {
     let Some(mut machine) = Machine::start(with_landlock_alone(), USUAL_DATA).await else {
         return;
     };
-    write(&machine.node.api, machine.home.join("new.txt")).await.unwrap();
+    write(&machine.node.api, machine.home.join("new.txt"))
+        .await
+        .unwrap();
     let ada = share(&machine.node, "files").await;
     machine.assert_hides_secrets(&ada).await;
     assert_eq!(read(&ada, machine.home.join("new.txt")).await.unwrap(), "written");
@@ -187,7 +213,11 @@ async fn with_landlock_alone_a_command_is_confined_once_it_is_shared() {
     // The rule suffices: the first caller causes no second start.
     machine.node.kill().await;
     machine.node.start_again().await;
-    assert!(read(&machine.node.api, machine.node.data().join("admin.key")).await.is_err());
+    assert!(
+        read(&machine.node.api, machine.node.data().join("admin.key"))
+            .await
+            .is_err()
+    );
 }
 
 #[tokio::test]
@@ -198,7 +228,10 @@ async fn in_the_environment_of_the_service_a_user_reads_no_secret() {
         };
         let ada = share(&machine.node, "files").await;
         let home = machine.node.data().join("home");
-        eventually("the move", PATIENCE, async || home.join("notes").exists().then_some(())).await;
+        eventually("the move", PATIENCE, async || {
+            home.join("notes").exists().then_some(())
+        })
+        .await;
         machine.assert_hides_secrets(&ada).await;
         assert!(read(&ada, "admin.key").await.is_err());
     }
@@ -235,7 +268,10 @@ async fn sharing_a_container_needs_consent() {
 
     let ada = share(&node, "image").await;
     let remedy = "troupe server set image --unconfined";
-    assert_has(&call(&ada, "image", "own", arguments()).await.unwrap_err(), &[remedy]);
+    assert_has(
+        &call(&ada, "image", "own", arguments()).await.unwrap_err(),
+        &[remedy],
+    );
     assert_has(&run(&node, "status").await.stdout, &[remedy]);
     call(&node.api, "image", "own", arguments()).await.unwrap();
 

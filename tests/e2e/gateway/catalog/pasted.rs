@@ -149,7 +149,11 @@ async fn a_version_that_loses_the_data_is_undone_however_it_came() {
     assert_has(&refused, &["has its former command", UNDO]);
     assert_undo_brings_back_the_data(node).await;
     for version in ["3.0.0", "9.0.0"] {
-        let output = printed(node, &format!("server set notes --wait 0 -- uvx notes=={version}")).await;
+        let output = printed(
+            node,
+            &format!("server set notes --wait 0 -- uvx notes=={version}"),
+        )
+        .await;
         assert_has(&output, &[UNDO]);
         assert_has(
             &status_with_outage(node, "notes").await,
@@ -196,11 +200,7 @@ async fn npm_is_asked_for_its_latest_version_and_other_servers_are_named() {
     };
     registries.release("notes", "2.0.0", 50, "").await;
     let node = registries.node().start().await;
-    printed(
-        &node,
-        "server add notes --sandbox -- npx -y notes",
-    )
-    .await;
+    printed(&node, "server add notes --sandbox -- npx -y notes").await;
     printed(&node, "server add free --disabled -- npx -y notes@1.0.0").await;
     // The stand-in marks its last release as the latest.
     registries.release("notes", "1.5.0", 40, "").await;
@@ -350,11 +350,7 @@ async fn a_sandbox_does_not_hide_the_data_that_an_existing_secret_names() {
         ),
         (format!("-- {command} ${{secret:graph-file}}"), "an argument"),
     ] {
-        let refused = run(
-            &node,
-            &format!("server add graph --sandbox {rest}"),
-        )
-        .await;
+        let refused = run(&node, &format!("server add graph --sandbox {rest}")).await;
         let text = refused.stdout + &refused.stderr;
         assert_ne!(refused.code, Some(0), "{text}");
         assert_has(&text, &[&format!("would hide the data that {place} names")]);

@@ -193,7 +193,8 @@ async fn assert_confined(runner: Vec<String>, user: impl Fn(&str) -> bool) -> (N
         format!("--allow-read {root}readable --allow-write {root}writable --allow-host localhost:{port}");
     node.add_server_with("confined", &permissions.split(' ').collect::<Vec<_>>(), &command)
         .await;
-    node.add_server_with("control", &["--cwd", &root, "--unconfined"], &command).await;
+    node.add_server_with("control", &["--cwd", &root, "--unconfined"], &command)
+        .await;
     for (server, expected) in [("confined", false), ("control", true)] {
         assert!(user(&call(&node, server, "own", "user").await.unwrap()));
         assert_all(

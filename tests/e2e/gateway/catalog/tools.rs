@@ -104,11 +104,7 @@ impl Company {
     }
 
     async fn assert_refused(&self, line: &str, parts: &[&str]) {
-        let printed = run(
-            &self.node,
-            &format!("server add --sandbox {line}"),
-        )
-        .await;
+        let printed = run(&self.node, &format!("server add --sandbox {line}")).await;
         assert_has(&(printed.stdout.clone() + &printed.failed()), parts);
     }
 

@@ -188,9 +188,7 @@ async fn two_users_share_no_session_at_a_new_server_unless_an_administrator_choo
     let _server = ServerProcess::start(&desk, &[]).await;
     let node = Node::start().await;
     let url = format!("http://127.0.0.1:{port}/mcp");
-    node.cli(&["server", "add", "desk", "--url", &url])
-        .await
-        .ok();
+    node.cli(&["server", "add", "desk", "--url", &url]).await.ok();
     let ada = key_of_user(&node, "ada").await;
     let bob = key_of_user(&node, "bob").await;
     let session = async |key: &str| {

@@ -216,13 +216,9 @@ async fn generated_setups_survive() {
         apply(&from, &generated(&mut Rng::with_seed(seed)), &["--prune"])
             .await
             .ok();
-        apply(
-            &to,
-            &format!("assistant = {{}}\n{NEW_CLUSTER}"),
-            &["--prune"],
-        )
-        .await
-        .ok();
+        apply(&to, &format!("assistant = {{}}\n{NEW_CLUSTER}"), &["--prune"])
+            .await
+            .ok();
         assert_eq!(export(&to).await.trim(), NEW_CLUSTER, "seed {seed}");
         assert_round_trip(&from, &to).await;
     }

@@ -14,8 +14,11 @@ async fn strict_refuses_each_risk_until_it_is_accepted() {
     node.api.post("/api/v1/keys", &key).await.ok();
     let before = export(&node).await;
     let (cut_off, _) = text.split_once("[rules").unwrap();
+    // The server stays closed without its rule.
+    let planned = apply(&node, cut_off, &["--strict", "--prune", "--dry-run"]).await;
+    assert!(!planned.stdout.contains("opens:crm"), "{planned:?}");
     for (edited, option) in [
-        (cut_off.to_owned(), "--accept opens:crm"),
+        (cut_off.to_owned(), "--accept unprotects:few"),
         (
             text.clone() + "[servers.new]\nurl = 'http://127.0.0.1:9/mcp'",
             "--accept opens:new",
@@ -36,14 +39,7 @@ async fn strict_refuses_each_risk_until_it_is_accepted() {
     apply(&node, &text.replace("calls = 5", "calls = 4"), &["--strict"])
         .await
         .ok();
-    let accepting = [
-        "--strict",
-        "--prune",
-        "--accept",
-        "opens:crm",
-        "--accept",
-        "unprotects",
-    ];
+    let accepting = ["--strict", "--prune", "--accept", "unprotects"];
     assert_has(&apply(&node, cut_off, &accepting).await.ok(), &["2 removed"]);
 }
 

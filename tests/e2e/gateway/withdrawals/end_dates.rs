@@ -76,10 +76,10 @@ async fn an_end_date_acts_as_a_deactivation_and_only_its_command_lifts_it() {
 
     // The provider does not repeat what a restore has undone.
     run(node, "user role kim operator").await;
+    office.change_membership(&kim, "add").await;
     node.back_up(&backup).await;
     run(node, "user role kim user").await;
     run(node, "access only kim shop").await;
-    office.change_membership(&kim, "add").await;
     office.change_membership(&kim, "remove").await;
     assert!(!run(node, "user list").await.contains("sales"));
     let restored = run(node, &format!("restore {backup} --replace-everything")).await;

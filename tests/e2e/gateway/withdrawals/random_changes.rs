@@ -361,7 +361,8 @@ impl World {
 }
 
 async fn change_at_random(seed: u64, steps: u32) {
-    let Some(office) = Office::start_with(troupe_tests::NodeOptions::default().real_access_default()).await else {
+    let Some(office) = Office::start_with(troupe_tests::NodeOptions::default().real_access_default()).await
+    else {
         return;
     };
     let node = &office.company.node;
@@ -401,7 +402,10 @@ async fn change_at_random(seed: u64, steps: u32) {
     world.node().back_up(&world.backup).await;
     for person in &world.people {
         let calls = person.calls().await;
-        assert!(calls.iter().all(|may| *may == (person.name == "eve")), "{calls:?}");
+        assert!(
+            calls.iter().all(|may| *may == (person.name == "eve")),
+            "{calls:?}"
+        );
     }
     for number in 1..=steps {
         world.step(number).await;

@@ -16,13 +16,16 @@ async fn back_up(node: &Node, name: &str) -> String {
 async fn a_restore_keeps_and_names_what_rules_have_withdrawn() {
     let (node, _upstream) = shop(NodeOptions::default()).await;
     let mut keys = Vec::new();
-    for name in ["denied", "dropped", "replaced", "limited", "steady", "later", "stranger"] {
+    for name in [
+        "denied", "dropped", "replaced", "limited", "steady", "later", "stranger",
+    ] {
         run(&node, &format!("user add {name}")).await;
         keys.push(add_key(&node, name, name).await);
     }
     for name in ["denied", "dropped", "replaced", "limited", "steady"] {
         run(&node, &format!("access allow user:{name} shop --name {name}")).await;
     }
+    run(&node, "server add wiki --disabled -- wiki").await;
     run(&node, "access only user:limited shop,wiki").await;
     run(&node, "access deny user:stranger wiki --name moved").await;
     let calls = async || futures::future::join_all(keys.iter().map(may_call)).await;
@@ -83,7 +86,7 @@ async fn a_mistaken_removal_returns_with_its_rules() {
     for text in ["stay deactivated: ada", "troupe user activate", "named revoked"] {
         assert!(printed.contains(text), "{printed}");
     }
-    node.wait_tools("shop").await;
+    node.wait_online("shop").await;
     assert_eq!(calls().await, [false, true, false]);
     run(&node, "user activate ada").await;
     assert_eq!(calls().await, [true, true, false]);
@@ -96,7 +99,11 @@ async fn the_restore_of_an_older_backup_withdraws_nothing() {
     let (node, _upstream) = shop(NodeOptions::default()).await;
     run(&node, "access deny everyone shop --name closed").await;
     let older = back_up(&node, "older").await;
-    for command in ["access remove closed --yes", "user add ada", "access allow role:user shop"] {
+    for command in [
+        "access remove closed --yes",
+        "user add ada",
+        "access allow role:user shop",
+    ] {
         run(&node, command).await;
     }
     let ada = add_key(&node, "laptop", "ada").await;

@@ -1,6 +1,7 @@
 /** What the kinds of actors do. */
 export const PURPOSES: Record<string, string> = {
   access: "Keeps users, groups and API keys",
+  access_upgrade: "Lets administrators call new servers at nodes of the previous release",
   acme: "Orders TLS certificates",
   audit: "Writes the audit log",
   backups: "Writes scheduled backups",
@@ -8,6 +9,7 @@ export const PURPOSES: Record<string, string> = {
   call_records: "Writes call records",
   catalogs: "Refreshes the catalogues of servers",
   certificate: "Reloads the TLS certificate",
+  command_home: "Moves the files of commands out of the top of the data folder",
   compaction: "Frees the disk space of deleted records",
   connectivity: "Detects cut links between nodes",
   conversation: "Answers the questions of one chat",

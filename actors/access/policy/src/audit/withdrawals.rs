@@ -128,7 +128,9 @@ impl AuditHandle {
                     let id = record.common.id;
                     let previous = record.previous.clone();
                     let events = record.into_events().filter(|event| {
-                        ACTIONS.contains(&event.action.as_str()) || RightChanges::reads(event) || RuleChanges::reads(event)
+                        ACTIONS.contains(&event.action.as_str())
+                            || RightChanges::reads(event)
+                            || RuleChanges::reads(event)
                     });
                     recent.insert(id, (previous, Vec::from_iter(events)));
                 }

@@ -10,18 +10,18 @@ use unicode_normalization::UnicodeNormalization;
 
 use super::DocumentsHandle;
 use crate::error::DocumentError;
-use crate::record::{DocumentRecord, PathVersion, Replacement};
+use crate::record::{DocumentRecord, PathVersion, VersionReplacement};
 
 /// The documents that answer under one name or path of a collection. Attachments are not among them.
 #[derive(Default)]
-pub(crate) struct Namesakes {
+pub(crate) struct SameNameDocuments {
     /// The key of the record that lists the versions. A name and an equal path have the same one.
     key: String,
     /// The present version first, then the documents without versions, latest first.
     documents: Vec<DocumentRecord>,
 }
 
-impl Namesakes {
+impl SameNameDocuments {
     /// `title`: the path, or else the name.
     pub async fn find(
         handle: &DocumentsHandle,
@@ -92,7 +92,7 @@ impl Namesakes {
         new: &mut DocumentRecord,
         is_confirmed: bool,
         format: ClusterFormat,
-    ) -> Result<Replacement, DocumentError> {
+    ) -> Result<VersionReplacement, DocumentError> {
         // A copy of a file that gives way gives way, too.
         let gives_way = |known: &DocumentRecord| {
             let mut all = self.documents.iter();
@@ -121,7 +121,7 @@ impl Namesakes {
             .iter()
             .rev()
             .filter(|known| known.version.is_none());
-        Ok(Replacement {
+        Ok(VersionReplacement {
             is_confirmed,
             unversioned: unversioned.map(|known| known.id).collect(),
         })

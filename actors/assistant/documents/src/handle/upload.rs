@@ -17,12 +17,12 @@ use ulid::Ulid;
 use unicode_normalization::UnicodeNormalization;
 
 use super::DocumentsHandle;
-use super::namesakes::Namesakes;
+use super::namesakes::SameNameDocuments;
 use crate::error::NAME_BYTES_MAX;
 use crate::error::PATH_BYTES_MAX;
 use crate::error::{DocumentError, NameFault};
 use crate::record::{
-    CHARSET, CollectionRecord, CollectionRight, DocumentRecord, ProcessingStage, Replacement, Uploader,
+    CHARSET, CollectionRecord, CollectionRight, DocumentRecord, ProcessingStage, Uploader, VersionReplacement,
 };
 use troupe_reading::{Kind, charset_of, encoding_named, encoding_of};
 
@@ -83,10 +83,10 @@ impl DocumentWriter<'_> {
         let is_confirmed = new.mode == UploadMode::Replace;
         let path = new.path.as_deref().map(checked_path).transpose()?;
         let namesakes = if is_attachment {
-            Namesakes::default()
+            SameNameDocuments::default()
         } else {
             let title = path.as_deref().unwrap_or(&name);
-            Namesakes::find(self.documents, title, &new.collection, principal).await?
+            SameNameDocuments::find(self.documents, title, &new.collection, principal).await?
         };
         let file = troupe_blobs::id_of(&new.file).await;
         // A sync names no encoding, so a changed file keeps that of its earlier version.
@@ -178,7 +178,7 @@ impl DocumentWriter<'_> {
         let record = &entry.record;
         let path = checked_path(path)?;
         let name = file_name(path.rsplit('/').next().unwrap_or_default())?;
-        let namesakes = Namesakes::find(self.documents, &path, &record.collection, principal).await?;
+        let namesakes = SameNameDocuments::find(self.documents, &path, &record.collection, principal).await?;
         let target = namesakes.next_version(Some(path));
         let mut new_media_type = None;
         if Path::new(&name).extension() != Path::new(&record.name).extension() {
@@ -261,7 +261,7 @@ impl DocumentWriter<'_> {
     pub(crate) async fn store(
         self,
         record: DocumentRecord,
-        replacement: &Replacement,
+        replacement: &VersionReplacement,
         file: Bytes,
         principal: &Principal,
     ) -> Result<Document, DocumentError> {

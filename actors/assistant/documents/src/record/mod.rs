@@ -20,7 +20,7 @@ use crate::error::DocumentError;
 
 pub use collection::{CollectionRecord, CollectionRight};
 pub use sync::SyncRecord;
-pub use trees::{ChangedRecord, DOCUMENTS_TREE, DocumentTrees, Replacement};
+pub use trees::{ChangedRecord, DOCUMENTS_TREE, DocumentTrees, VersionReplacement};
 
 /// The version of the text that is made of files. A higher one has stored files read again: see [`DocumentRecord::is_outdated`].
 pub const TEXT_VERSION: u32 = 5;

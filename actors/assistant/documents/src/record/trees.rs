@@ -14,7 +14,7 @@ use troupe_store::{
     BlobId, RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, WriteError, retry_on_conflict,
 };
 
-pub use self::versions::Replacement;
+pub use self::versions::VersionReplacement;
 use super::SyncRecord;
 use super::{CollectionRecord, DocumentRecord, PathVersion, ProcessingStage};
 use crate::error::DocumentError;
@@ -146,7 +146,7 @@ impl DocumentTrees {
     pub async fn add(
         &self,
         document: &DocumentRecord,
-        replacement: &Replacement,
+        replacement: &VersionReplacement,
         admit: impl Fn(&mut DocumentRecord, &CollectionRecord) -> Result<(), DocumentError>,
     ) -> Result<DocumentRecord, DocumentError> {
         let add = |batch: &mut RecordBatch| -> Result<DocumentRecord, DocumentError> {

@@ -3,7 +3,7 @@
 use troupe_protocol::cluster::ClusterFormat;
 
 use super::*;
-use crate::handle::namesakes::Namesakes;
+use crate::handle::namesakes::SameNameDocuments;
 
 async fn upload(bed: &Bed, text: &'static str, mode: UploadMode) -> Result<Document, DocumentError> {
     let new = NewDocument {
@@ -60,10 +60,10 @@ async fn nodes_of_format_6_get_no_version_without_a_path() {
     let mut new = bed.documents.view().documents[&id].record.clone();
     new.file = BlobId::of(b"Six weeks.");
     let ada = named("ada", Role::User);
-    let known = Namesakes::find(&bed.documents, "terms.txt", &new.collection, &ada).await;
+    let known = SameNameDocuments::find(&bed.documents, "terms.txt", &new.collection, &ada).await;
     let refused = known.unwrap().replace_with(&mut new, true, ClusterFormat::V6);
     assert_eq!(refused.unwrap_err(), DocumentError::NoVersionsYet(id));
-    let none = Namesakes::default();
+    let none = SameNameDocuments::default();
     none.replace_with(&mut new, false, ClusterFormat::V6).unwrap();
     assert_eq!(new.version, None);
     bed.root.shutdown().await;

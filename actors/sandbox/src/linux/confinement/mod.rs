@@ -66,7 +66,7 @@ pub(super) enum PlanTarget {
 
 /// Starts confined programs.
 #[derive(Debug)]
-pub struct Confiner {
+pub struct ProcessConfiner {
     /// Understands [`COMMAND`](crate::COMMAND).
     launcher: PathBuf,
     data: PathBuf,
@@ -91,7 +91,7 @@ pub struct ConfinedProcess {
     _temporary: Option<TempDir>,
 }
 
-impl Confiner {
+impl ProcessConfiner {
     pub(super) fn new(launcher: PathBuf, data: &Path) -> Self {
         Self {
             launcher,

@@ -33,7 +33,7 @@ pub(super) fn prepare(paths: &HiddenPaths, is_in_user_namespace: bool) -> io::Re
         MountPropagationFlags::DOWNSTREAM | MountPropagationFlags::REC,
     )?;
     let kept = open_kept(paths)?;
-    // The data folder is the place for mounts that nobody needs to see, because its cover comes last.
+    // The data folder is the place for mounts that must stay invisible, because its cover comes last.
     let parents = paths
         .parents()
         .into_iter()
@@ -109,7 +109,7 @@ fn restore(place: &Path, entry: &KeptEntry) -> io::Result<()> {
     Ok(mount_bind_recursive(&source, place)?)
 }
 
-/// In a user namespace, root's files belong to nobody. OpenSSH, and so Git, would refuse to start with those.
+/// In a user namespace, root's files have an unknown owner. OpenSSH, and so Git, would refuse to start with those.
 fn adopt_ssh_settings(scratch: &Path) -> io::Result<()> {
     let included = fs::read_dir(SSH_INCLUDES).into_iter().flatten().flatten();
     let included = included.map(|entry| entry.path()).chain([SSH_POLICY.into()]);

@@ -78,7 +78,7 @@ pub struct ServerProcesses {
     /// By the end of the home's name.
     calls_by_home: Mutex<HashMap<String, Weak<RunningCalls>>>,
     watches_writes: AtomicBool,
-    /// Whether somebody else than an administrator has called, so that each further process is confined.
+    /// Whether a caller who is no administrator has called, so that each further process is confined.
     pub(in crate::upstream) has_other_callers: AtomicBool,
     killed_at: Mutex<Option<Instant>>,
 }

@@ -25,7 +25,7 @@ const TOOL_FOLDERS: [&str; 3] = [".cache", ".local", ".npm"];
 
 /// What happens to an entry that does not have one of Troupe's own names.
 #[derive(PartialEq, Eq)]
-pub(super) enum Fate {
+pub(super) enum EntryPlace {
     Moves,
     /// Commands go on using it where it is.
     Stays,
@@ -74,13 +74,13 @@ impl HomeRecord {
     }
 
     /// No command may run.
-    pub fn finish(&self, data: &Path, fate_of: impl Fn(&OsStr) -> Fate) -> io::Result<()> {
+    pub fn finish(&self, data: &Path, fate_of: impl Fn(&OsStr) -> EntryPlace) -> io::Result<()> {
         let home = data.join(&self.folder);
         for name in foreign_entries(data, &self.folder)? {
             let old = data.join(&name);
             let new = home.join(&name);
             // A relative link would lead elsewhere from its new place.
-            if name == MOUNTED || fate_of(&name) != Fate::Moves || old.is_symlink() || exists(&new) {
+            if name == MOUNTED || fate_of(&name) != EntryPlace::Moves || old.is_symlink() || exists(&new) {
                 continue;
             }
             match fs::rename(&old, &new) {
@@ -108,7 +108,7 @@ impl HomeRecord {
             files::sync_folder(folder).map_err(io::Error::other)?;
         }
         let left = foreign_entries(data, &self.folder)?.into_iter();
-        let left = left.filter(|name| fate_of(name) != Fate::OfNode);
+        let left = left.filter(|name| fate_of(name) != EntryPlace::OfNode);
         let moved = Self {
             folder: self.folder.clone(),
             is_moved: true,

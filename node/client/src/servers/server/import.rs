@@ -118,7 +118,9 @@ pub async fn run(
     let [names, disabled]: [Vec<String>; 2] = ["names", "disabled_names"]
         .map(|member| serde_json::from_value(answer[member].clone()).unwrap_or_default());
     output.show(answer, |report| describe_import(report, args.dry_run))?;
-    if !args.dry_run && let Some(timeout) = args.wait.timeout() {
+    if !args.dry_run
+        && let Some(timeout) = args.wait.timeout()
+    {
         let started = names.iter().filter(|name| !disabled.contains(name));
         let failed = start::wait_for_servers(client, started, timeout, output).await;
         if !failed.is_empty() {

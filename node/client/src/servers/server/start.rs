@@ -195,7 +195,9 @@ pub async fn wait_for_start(
                 }
             }
         };
-        if report["status"] != "testing" || is_late(&report) {
+        // A server that moves keeps its status, and its checks fail while it starts on its new node.
+        let is_starting = report["status"] == "testing" || !report["starting"].is_null();
+        if !is_starting || is_late(&report) {
             return Ok(report);
         }
         printer.print(&report);

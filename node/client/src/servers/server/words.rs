@@ -164,7 +164,8 @@ fn sandbox_lines(detail: &ServerDetail) -> Vec<(&'static str, String)> {
                 format!("off; to restrict the process, run `troupe server set {name} --sandbox`"),
             ));
             if detail.operation.unconfined {
-                let consent = "it can read the node's secrets, also for other callers; --no-sandbox withdraws that";
+                let consent =
+                    "it can read the node's secrets, also for other callers; --no-sandbox withdraws that";
                 lines.push(("  unconfined", consent.to_owned()));
             }
         }

@@ -22,7 +22,10 @@ pub(super) async fn lacking_consent(state: &ApiState) -> Vec<(ServerName, String
         let Some(Transport::Stdio { command, args, .. }) = &operation.transport else {
             continue;
         };
-        if operation.sandbox.is_some() || operation.unconfined || !state.upstreams.gate().is_shared(&entry.name) {
+        if operation.sandbox.is_some()
+            || operation.unconfined
+            || !state.upstreams.gate().is_shared(&entry.name)
+        {
             continue;
         }
         let program = container_tool(command, args).unwrap_or(command);
@@ -40,8 +43,11 @@ pub(super) async fn lacking_consent(state: &ApiState) -> Vec<(ServerName, String
 pub(super) async fn warnings(state: &ApiState) -> Vec<Warning> {
     let warning = |(name, obstacle): (ServerName, String)| {
         let name = name.as_str();
-        let reason = format!("only administrators can call it, because it can read the node's secrets: {obstacle}");
-        let advice = format!("if you trust all its callers with the cluster, run `troupe server set {name} --unconfined`");
+        let reason =
+            format!("only administrators can call it, because it can read the node's secrets: {obstacle}");
+        let advice = format!(
+            "if you trust all its callers with the cluster, run `troupe server set {name} --unconfined`"
+        );
         Warning::new(WarningCode::ServerUnconfined, WarningScope::Setup, name, reason)
             .with_title_in_text()
             .with_subject(name)

@@ -36,7 +36,10 @@ async fn assert_works(name: &str, runner: Vec<String>) {
     if name == "playwright" {
         // The machine has no display, and no Chrome at its usual place.
         let options = fixtures.fill("--headless --no-sandbox --executable-path {chromium}");
-        entry["args"].as_array_mut().unwrap().extend(options.split(' ').map(|word| json!(word)));
+        entry["args"]
+            .as_array_mut()
+            .unwrap()
+            .extend(options.split(' ').map(|word| json!(word)));
     }
     let file = node.scratch().join("mcp.json");
     fs::write(&file, json!({ "mcpServers": { case.name: entry } }).to_string()).unwrap();

@@ -86,10 +86,7 @@ async fn manifest_of(node: &Node, name: &str) -> ServerJson {
 async fn install(node: &Node, case: &Case, fixtures: &Fixtures) {
     let manifest = manifest_of(node, case.name).await;
     // In a cluster, the server's node installs the package again after the test.
-    let mut line = format!(
-        "catalog install {0} --name {0} --wait-ms 300000",
-        case.name
-    );
+    let mut line = format!("catalog install {0} --name {0} --wait-ms 300000", case.name);
     for host in manifest.recipe().unwrap().permissions.allow_hosts {
         line.push_str(&format!(" --disallow {host}"));
     }
@@ -263,10 +260,7 @@ async fn without_the_sandbox_recipes_keep_their_data_in_a_folder_of_the_node() {
         let Some((node, fixtures)) = node_for(case, NodeOptions::default()).await else {
             return;
         };
-        let line = format!(
-            "catalog install {0} --name {0} --no-sandbox --wait 5m",
-            case.name
-        );
+        let line = format!("catalog install {0} --name {0} --no-sandbox --wait 5m", case.name);
         assert_has(
             &printed(&node, &line).await,
             &["keeps its data in", "server-data"],
@@ -287,11 +281,7 @@ async fn the_graph_of_memory_outlasts_an_upgrade_without_the_sandbox() {
     let Some((node, fixtures)) = node_for(case_of("memory"), NodeOptions::default()).await else {
         return;
     };
-    printed(
-        &node,
-        "catalog install memory --no-sandbox --wait 5m",
-    )
-    .await;
+    printed(&node, "catalog install memory --no-sandbox --wait 5m").await;
     // The catalogue has one version, so a setup gives the server that of an earlier release.
     let present = manifest_of(&node, "memory").await.version;
     let file = node.scratch().join("earlier.toml");

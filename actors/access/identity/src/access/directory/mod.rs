@@ -31,8 +31,8 @@ use std::collections::HashSet;
 use secrecy::SecretString;
 use troupe_policy::{has_expired, is_active};
 use troupe_protocol::access::{
-    AccessRule, Group, NewAccessRule, NewGroup, NewUser, Principal, Role, RuleCaller, RuleId,
-    User, UserId, UserPatch,
+    AccessRule, Group, NewAccessRule, NewGroup, NewUser, Principal, Role, RuleCaller, RuleId, User, UserId,
+    UserPatch,
 };
 use troupe_runtime::clock;
 

@@ -13,7 +13,7 @@ const VERSIONS_MAX: usize = 100;
 
 /// What a new document replaces.
 #[derive(Debug, Default)]
-pub struct Replacement {
+pub struct VersionReplacement {
     /// Whether the person has asked for it.
     pub is_confirmed: bool,
     /// The documents of its name that have no versions, oldest first.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use troupe_outbound::UpstreamError;
-use troupe_processes::confined::{Callers, Exposure};
+use troupe_processes::confined::{CommandCallers, SecretExposure};
 use troupe_protocol::error::Code;
 use troupe_runtime::Deadline;
 
@@ -18,14 +18,14 @@ use crate::upstream::transport::dormant::is_recorded;
 
 impl PooledServer {
     /// Who may call the next process.
-    pub fn callers(&self) -> Callers {
+    pub fn callers(&self) -> CommandCallers {
         if self.config.options.lock().unconfined {
-            Callers::Trusted
+            CommandCallers::Trusted
         } else if self.processes.has_other_callers.load(Ordering::Relaxed) || self.gate.is_shared(&self.name)
         {
-            Callers::Anybody
+            CommandCallers::Anybody
         } else {
-            Callers::Administrators
+            CommandCallers::Administrators
         }
     }
 
@@ -35,7 +35,7 @@ impl PooledServer {
         connection: &'a Connection,
         id: u64,
         method: &str,
-    ) -> Option<&'a Exposure> {
+    ) -> Option<&'a SecretExposure> {
         let exposure = connection.exposure()?;
         if is_recorded(method) {
             return None;
@@ -48,7 +48,7 @@ impl PooledServer {
     pub(super) async fn end_exposure(
         self: &Arc<Self>,
         connection: &Connection,
-        exposure: &Exposure,
+        exposure: &SecretExposure,
         what: &str,
         deadline: Deadline,
     ) -> Result<(), UpstreamError> {
@@ -60,7 +60,7 @@ impl PooledServer {
             code,
             approval: None,
         };
-        if let Exposure::Unavoidable(obstacle) = exposure {
+        if let SecretExposure::Unavoidable(obstacle) = exposure {
             let reason = format!(
                 "only administrators may call this command, because it can read the node's secrets: {obstacle}. To let others call \
                  it nonetheless, an administrator can run `troupe server set {server} --unconfined`"

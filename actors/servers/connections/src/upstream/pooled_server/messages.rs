@@ -35,7 +35,7 @@ pub(in crate::upstream) enum UpstreamMessage {
     Reconfigured(Transport),
     /// A call has failed because the process uses the older era.
     NewerEraNeeded(Reply<()>),
-    /// Somebody else than an administrator is about to call the process of this connection, which can read the node's secrets.
+    /// A caller who is no administrator is about to call the process of this connection, which can read the node's secrets.
     ConfinementNeeded(u64, Reply<()>),
     /// Secrets that the transport refers to have changed.
     SecretsChanged,

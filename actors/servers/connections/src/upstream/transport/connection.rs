@@ -12,7 +12,7 @@ use tokio_util::task::AbortOnDropHandle;
 use troupe_outbound::caller_name::CallerHeaders;
 use troupe_outbound::{BuiltinServer, LocalCall};
 use troupe_policy::{CALLS, is_tool_error};
-use troupe_processes::confined::Exposure;
+use troupe_processes::confined::SecretExposure;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{ClientCapabilities, Era, method};
 use troupe_protocol::trace::TraceParent;
@@ -274,7 +274,7 @@ impl Connection {
     }
 
     /// Why the process can read the node's secrets, unless an administrator has consented.
-    pub fn exposure(&self) -> Option<&Exposure> {
+    pub fn exposure(&self) -> Option<&SecretExposure> {
         match &self.link {
             TransportLink::Stdio(link) => link.exposure.as_ref(),
             TransportLink::Http(_)

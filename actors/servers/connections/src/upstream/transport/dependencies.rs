@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 use troupe_outbound::ConnectOptions;
-use troupe_processes::confined::Callers;
+use troupe_processes::confined::CommandCallers;
 use troupe_protocol::mcp::Profile;
 use troupe_server_log::LogRing;
 
@@ -30,7 +30,7 @@ pub(in crate::upstream) struct ConnectionDependencies {
     /// The MCP session that an earlier connection of these clients has left at the server.
     pub session: Option<ResumableSession>,
     pub options: ConnectOptions,
-    pub callers: Callers,
+    pub callers: CommandCallers,
     pub startup: Arc<Startup>,
     /// `None` for a trial, which uses none of the server's files.
     pub processes: Option<Arc<ServerProcesses>>,

@@ -43,7 +43,7 @@ pub(in crate::upstream) mod preparation;
 pub(in crate::upstream) mod sandboxed;
 
 use troupe_processes::CommandLine;
-use troupe_processes::confined::{self, Exposure, Protection};
+use troupe_processes::confined::{self, SecretExposure, SecretProtection};
 use troupe_processes::process::{GroupSignal, Pipes, ProcessTree, SpawnError, input_read};
 use troupe_processes::single_process::{ProcessPermit, RunningProcess};
 
@@ -77,7 +77,7 @@ pub(in crate::upstream) struct StdioLink {
     pub sandbox: Option<SandboxSupport>,
     pub refusals: Option<Arc<Refusals>>,
     pub confirmation: Option<Arc<InstallConfirmation>>,
-    pub exposure: Option<Exposure>,
+    pub exposure: Option<SecretExposure>,
 }
 
 impl StdioLink {
@@ -132,7 +132,7 @@ impl StdioLink {
             Some(allowed) => {
                 let (tree, pipes, held) = Box::pin(sandboxed::spawn(&line, allowed, dependencies)).await?;
                 confinement = Some(held);
-                (tree, pipes, Protection::default())
+                (tree, pipes, SecretProtection::default())
             }
             None => {
                 let files = settings.server_files.as_deref();
@@ -315,7 +315,7 @@ struct ProcessIo {
     startup: Arc<Startup>,
     permit: ProcessPermit,
     confinement: Option<Confinement>,
-    protection: Protection,
+    protection: SecretProtection,
     /// Dropped last, after the process has ended.
     _of_server: Option<(RunningProcess, Arc<ServerProcesses>)>,
     _running: RunningProcess,

@@ -50,7 +50,8 @@ impl DirectoryDraft {
             ));
         }
         if let Some(groups) = &mut patch.groups {
-            let has_left = |group: &mut String| former.groups.contains(group) && !known.groups.contains(group);
+            let has_left =
+                |group: &mut String| former.groups.contains(group) && !known.groups.contains(group);
             for group in groups.extract_if(.., has_left) {
                 self.notes.push(format!(
                     "users.{name}: the user stays out of {group}, because the membership was ended outside the \

@@ -153,7 +153,12 @@ impl DirectoryDraft {
         self.state.directory().new_user(&new, by, clock::now())
     }
 
-    fn add_user(&mut self, user: User, wanted: &UserSetup, is_deactivated: Option<bool>) -> Result<(), AccessError> {
+    fn add_user(
+        &mut self,
+        user: User,
+        wanted: &UserSetup,
+        is_deactivated: Option<bool>,
+    ) -> Result<(), AccessError> {
         let user = self
             .trees
             .add_user(&self.state, &mut self.batch, user, is_deactivated)?;

@@ -51,7 +51,9 @@ impl ServerSandboxes<'_> {
     /// How this node keeps its secrets from commands without a sandbox.
     pub async fn confinement(self) -> Option<Restriction> {
         let files = self.connection_pool.settings.server_files.as_ref()?;
-        Some(ConfinementMeans::restriction(files.launcher.confiner.means().await))
+        Some(ConfinementMeans::restriction(
+            files.launcher.confiner.means().await,
+        ))
     }
 
     /// Whether a sandbox on this node can have allowed hosts.

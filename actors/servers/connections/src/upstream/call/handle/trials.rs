@@ -7,7 +7,7 @@ use futures::future::BoxFuture;
 use secrecy::{ExposeSecret, SecretString};
 use tokio::time::Instant;
 use troupe_outbound::{ConnectOptions, FilePersistence, TestFiles, UpstreamError};
-use troupe_processes::confined::Callers;
+use troupe_processes::confined::CommandCallers;
 use troupe_protocol::access::{SecretName, SecretTemplate, TemplatePart};
 use troupe_protocol::mcp::{ListKind, Profile, ToolDescriptor};
 use troupe_protocol::sandbox::SandboxRefusal;
@@ -183,9 +183,9 @@ impl ConnectionTester<'_> {
                 session: None,
                 options: plan.options.clone(),
                 callers: if plan.options.unconfined {
-                    Callers::Trusted
+                    CommandCallers::Trusted
                 } else {
-                    Callers::Administrators
+                    CommandCallers::Administrators
                 },
                 processes: None,
                 install_attempt: plan.install_attempt,
