@@ -19,9 +19,9 @@ use crate::data_path::{CommandFiles, DataPaths};
 use crate::error::RegistryError;
 use crate::import::ImportContext;
 use crate::secrets::SecretSealer;
-use crate::shell::take_back::{FormerServer, TakenBack, WayBack};
 use crate::soft_deleted::{SoftDeleted, SoftDeletedTree};
 use crate::state::Installation;
+use crate::state::way_back::{FormerServer, TakenBack, WayBack};
 use crate::view::RegistryView;
 
 /// How many changes wait in the mailbox at most.

@@ -2,7 +2,7 @@
 
 mod importing;
 mod registration;
-pub(crate) mod take_back;
+mod take_back;
 
 use std::sync::Arc;
 

@@ -5,6 +5,7 @@
 //! `migration` gives a server of an earlier format today's defaults.
 
 pub(crate) mod migration;
+pub(crate) mod way_back;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

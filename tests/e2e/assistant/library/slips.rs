@@ -260,7 +260,7 @@ async fn the_collection_of_a_revoked_key_can_be_taken_over() {
     let file = node.scratch().join("hours.txt");
     std::fs::write(&file, "Open on Mondays.").unwrap();
     let add = ["document", "add", file.to_str().unwrap(), "--collection", "staff"];
-    troupe_tests::cli::run_with_key(&node.data(), key["key"].as_str(), &add)
+    node.cli(&[add.as_slice(), &["--key", key["key"].as_str().unwrap()]].concat())
         .await
         .ok();
     let take_over = ["document", "collection", "staff", "--take-over"];

@@ -1,86 +1,19 @@
 //! Takes back a change of a server's command or URL. The other options of that change stay, because they may be restrictions.
 
-use std::fmt;
 use std::sync::Arc;
 
-use secrecy::ExposeSecret;
-use troupe_adapters::openapi::DescriptionStore;
-use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::error::Code;
 use troupe_protocol::server::{ServerEntry, ServerPatch, Transport};
 use troupe_runtime::clock;
-use troupe_store::{Store, retry_on_conflict};
+use troupe_store::retry_on_conflict;
 
 use super::RegistryActor;
-use super::registration::Secrets;
 use crate::data_path::DataPaths;
-use crate::draft::seal;
 use crate::error::RegistryError;
 use crate::package_change;
 use crate::record::ServerRecord;
-use crate::secrets::SecretSealer;
+use crate::state::way_back::{TakenBack, WayBack};
 use crate::state::{RegistryChange, RegistryState, request_restart};
-
-/// A server before a change, with what that change may delete.
-pub struct FormerServer {
-    pub entry: Arc<ServerEntry>,
-    secrets: Secrets,
-    /// Its OpenAPI document or gRPC descriptors.
-    document: Option<String>,
-}
-
-impl fmt::Debug for FormerServer {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "FormerServer({})", self.entry.name)
-    }
-}
-
-impl FormerServer {
-    pub(crate) fn read(
-        entry: Arc<ServerEntry>,
-        store: &Store,
-        sealer: &dyn SecretSealer,
-    ) -> Result<Self, RegistryError> {
-        let mut secrets = Secrets::new();
-        for name in seal::own_secrets(&entry.name, &entry.operation) {
-            if let Some(value) = sealer.value_of(&name) {
-                secrets.push((name, value.expose_secret().into()));
-            }
-        }
-        let digest = match &entry.operation.transport {
-            Some(Transport::OpenApi { document, .. }) => Some(&document.digest),
-            Some(Transport::Grpc { descriptors, .. }) => descriptors.as_ref().map(|set| &set.digest),
-            _ => None,
-        };
-        let document = digest.map(|digest| DescriptionStore::new(store).get(&entry.name, digest));
-        let document = document.transpose().map_err(|error| RegistryError::Store {
-            code: error.code(),
-            detail: error.to_string(),
-        })?;
-        Ok(Self {
-            entry,
-            secrets,
-            document,
-        })
-    }
-}
-
-/// A change that is to be taken back.
-#[derive(Debug)]
-pub struct WayBack {
-    pub former: FormerServer,
-    pub patch: ServerPatch,
-    /// Whether `troupe catalog upgrade --undo` must still find the files from before the change.
-    pub keeps_undo: bool,
-}
-
-/// What was taken back.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum TakenBack {
-    /// The command or URL, with its variables or headers.
-    Transport,
-    /// Also the other options, which do not fit the former kind of server.
-    Everything,
-}
 
 impl RegistryActor {
     pub(super) async fn take_back(&mut self, way_back: &WayBack) -> Result<TakenBack, RegistryError> {
