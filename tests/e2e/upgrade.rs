@@ -55,6 +55,14 @@ const UNREADABLE: [&str; 9] = [
     "panicked",
 ];
 
+/// Runs a command of the released program, whose backups need no passphrase.
+async fn run_released(node: &troupe_tests::Node, arguments: &[&str]) {
+    let mut command = tokio::process::Command::new(released());
+    command.args(arguments).arg("--data").arg(node.data());
+    let output = command.output().await.expect("the release runs");
+    assert!(output.status.success(), "{output:?}");
+}
+
 fn released() -> PathBuf {
     let path = std::env::var_os("TROUPE_RELEASED").expect("TROUPE_RELEASED names the released program");
     PathBuf::from(path)

@@ -112,12 +112,12 @@ async fn a_released_backup_restores_a_home_that_is_then_copied() {
     let backup = old.nodes[0].scratch().join("released.backup");
     let backup = backup.to_str().expect("UTF-8");
     notes::write(&old.nodes[0].api, SERVER, "in the backup").await;
-    old.nodes[0].cli(&["backup", backup]).await.ok();
+    super::run_released(&old.nodes[0], &["backup", backup]).await;
 
     let mut cluster = Cluster::start(3).await;
     cluster
         .explained(async |cluster: &mut Cluster| {
-            let restore = ["restore", backup, "--replace-everything"];
+            let restore = ["restore", backup, "--replace-everything", "--without-secrets"];
             cluster.nodes[0].cli(&restore).await.ok();
             assert_note(cluster, "in the backup").await;
             write_copied(cluster, "after the restore").await;

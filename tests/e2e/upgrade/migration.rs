@@ -28,14 +28,11 @@ async fn released_cluster_on(archive: &str, folder: &Path) -> Cluster {
         .data(folder.join("data"));
     let backup = folder.join("old.backup");
     let backup = backup.to_str().expect("UTF-8");
-    old.start().await.cli(&["backup", backup]).await.ok();
+    super::run_released(&old.start().await, &["backup", backup]).await;
     // Servers return to their homes only when the migration binds them there.
     let options = ClusterOptions::default().environment("TROUPE_UPSTREAM_MOVE_BACK_AFTER_MS", "86400000");
     let cluster = options.program(released()).start(3).await;
-    cluster.nodes[0]
-        .cli(&["restore", backup, "--replace-everything"])
-        .await
-        .ok();
+    super::run_released(&cluster.nodes[0], &["restore", backup, "--replace-everything"]).await;
     // This guard would hold the tools of the new commands.
     cluster.nodes[0]
         .api
