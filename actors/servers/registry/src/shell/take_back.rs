@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use troupe_protocol::error::Code;
-use troupe_protocol::server::{ServerEntry, ServerPatch, Transport};
+use troupe_protocol::server::{ServerEntry, ServerPatch};
 use troupe_runtime::clock;
 use troupe_store::retry_on_conflict;
 
