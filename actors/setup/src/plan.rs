@@ -81,10 +81,8 @@ impl SetupPlanner<'_> {
             .chain(files.ids());
         let mut names = KnownNames::new(ids, draft.directory.key_names());
         names.check(wanted, &before);
-        let KnownNames {
-            mut faults, notes, ..
-        } = names;
-        report.notes.extend(notes);
+        let mut faults = names.faults;
+        report.notes.extend(names.notes);
         if faults.is_empty() {
             faults = draft.change(&storable(wanted, &sources, source), &pruned, by);
         }
