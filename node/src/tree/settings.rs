@@ -158,9 +158,9 @@ pub fn upstreams(
     let mut launcher = Launcher::new(OWN_PROGRAM.into(), data, settings.sandbox_proxy);
     let mut secrets = config.secret_paths();
     if let Some(folder) = troupe_machine::login_folder() {
-        // A folder that exists is hidden before a first login writes to it. Where it cannot be created, no login is saved.
+        // A folder that exists is hidden before a first login writes to it. Otherwise it is hidden when it appears.
         if !folder.starts_with(data) {
-            let _ = std::fs::create_dir_all(&folder);
+            let _ = std::fs::create_dir(&folder);
         }
         secrets.push(folder);
     }

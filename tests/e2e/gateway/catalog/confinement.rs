@@ -100,6 +100,7 @@ impl Machine {
         let passphrase = root.join("etc/passphrase");
         save_secret(&passphrase);
         fs::create_dir_all(home.join("notes")).unwrap();
+        fs::create_dir(home.join(".config")).unwrap();
         fs::write(home.join("notes/hours.txt"), "Open on Mondays.").unwrap();
         symlink(&data, root.join("link")).unwrap();
         let in_home = ["sh", "-c", r#"cd && exec "$0" "$@""#].map(str::to_owned);
