@@ -100,7 +100,10 @@ impl Machine {
         let passphrase = root.join("etc/passphrase");
         save_secret(&passphrase);
         fs::create_dir_all(home.join("notes")).unwrap();
-        fs::create_dir(home.join(".config")).unwrap();
+        // A person has this folder, and a new service does not.
+        if data != home {
+            fs::create_dir(home.join(".config")).unwrap();
+        }
         fs::write(home.join("notes/hours.txt"), "Open on Mondays.").unwrap();
         symlink(&data, root.join("link")).unwrap();
         let in_home = ["sh", "-c", r#"cd && exec "$0" "$@""#].map(str::to_owned);
