@@ -5,9 +5,10 @@
 //!
 //! # Layout
 //! - here: the actor, which follows the records; `messages`: [`GuardsHandle`]
-//! - `check`: looking through calls and results for [sensitive data](troupe_secrets::sensitive); `screen`: all other texts of servers
+//! - `check`: the order of the checks of a call and its result; `checked_part`: what they work on
+//! - `sensitive_data`: the search in calls and results; `screen`: in all other texts of servers
 //! - `change_notice`: notices for callers, such as of changed arguments; `structured_notice`: the same in structured content
-//! - `webhook`: asking webhooks; `large`: links in place of large results
+//! - `webhook`: requests to webhooks; `verdicts`: what their answers do; `large`: links in place of large results
 //! - `tool_pinning`: tools that have changed; `baseline`: the definitions that count as accepted when a guard is set
 //! - `definition`: what a guard says; `storage`: the records
 //!
@@ -16,14 +17,17 @@
 mod baseline;
 mod change_notice;
 mod check;
+mod checked_part;
 mod definition;
 mod error;
 mod large;
 mod messages;
 mod screen;
+mod sensitive_data;
 mod storage;
 mod structured_notice;
 mod tool_pinning;
+mod verdicts;
 mod webhook;
 
 use std::sync::{Arc, OnceLock};
@@ -34,7 +38,7 @@ use troupe_protocol::server::ServerName;
 use troupe_runtime::clock;
 
 pub use change_notice::{CHANGED_KEY, with_notice};
-pub use check::CheckOutcome;
+pub use checked_part::CheckOutcome;
 pub use definition::check as check_guard;
 pub use error::GuardError;
 pub use messages::{GuardsHandle, GuardsMessage, SeenTools, is_result_uri, no_stored_result};
