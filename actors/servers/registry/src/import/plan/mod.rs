@@ -1,33 +1,32 @@
 //! The changes of an import: compares its entries with the registered servers.
+//!
+//! # Layout
+//! - here: what each entry leads to, and the report
+//! - `register`: a new server; `update`: a changed entry of a client's file; `publish`: a version from a registry
+//! - `secrets`: the values of an entry
 
+mod publish;
+mod register;
 mod secrets;
+mod update;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use troupe_protocol::access::SecretName;
-use troupe_protocol::server::manifest::META_IMPORTED_PACKAGE;
 use troupe_protocol::server::{
-    ClearText, ImportNote, ImportReport, MissingSecret, OfficialStatus, Operation, RejectedImport, Sandbox,
-    ServerJson, ServerName, ServerPatch, Transport,
+    ClearText, ImportNote, ImportReport, MissingSecret, OfficialStatus, RejectedImport, ServerName,
 };
 use troupe_protocol::time::Timestamp;
 
-use super::super::draft::{self, LOCAL_NAMESPACE};
-use super::super::error::RegistryError;
-use super::super::record::ServerRecord;
-use super::super::secrets::SecretSealer;
-use super::super::state::{PublishOutcome, Registration, RegistryChange, RegistryState, updated};
-use super::reimport::{
-    ServerSource, differences, is_listed_by_troupe, keep_recipe_arguments, keep_upgraded_package,
-    mark_imported, value_names,
-};
-use super::{ENTRIES_MAX, ImportItem, ParsedImport, as_u32, sandbox};
-use crate::draft::derive::{self, SuppliedValues};
-use crate::draft::missing::{name_values, named};
-use crate::draft::seal;
+use super::reimport::is_listed_by_troupe;
+use super::{ImportItem, ParsedImport, as_u32};
+use crate::draft::LOCAL_NAMESPACE;
+use crate::error::RegistryError;
 use crate::proposal::{EnteredValues, SandboxLimits};
-use crate::{options, server_data};
+use crate::record::ServerRecord;
+use crate::secrets::SecretSealer;
+use crate::state::{RegistryChange, RegistryState};
 use secrets::{SealedEntry, UnsetSecret};
 
 /// What an import does.
@@ -144,216 +143,6 @@ impl ImportPlanner<'_> {
         }
     }
 
-    fn register(&mut self, mut item: ImportItem) -> Result<(), RegistryError> {
-        let name = free_name(&self.work, &item.name_hints).ok_or_else(|| {
-            RegistryError::field(
-                "name",
-                "contains no letter (a-z) or digit; rename the server in the file",
-            )
-        })?;
-        let value_names = value_names(&mut item.transport);
-        let entered = self.entered.remove(&item.index);
-        let sandboxed = entered.zip(self.sandbox.clone());
-        if let Some((entered, _)) = &sandboxed {
-            sandbox::add_arguments(&mut item, entered);
-        }
-        let mut sealed = self.sealed(&name, &mut item, None)?;
-        let is_complete = sealed.transport.is_some() && sealed.unset.is_empty();
-        let mut operation = Operation {
-            enabled: item.enabled && is_complete,
-            transport: sealed.transport.take(),
-            labels: std::mem::take(&mut item.labels),
-            owner: self.owner.to_owned(),
-            ..Operation::default()
-        };
-        if let Some((entered, limits)) = &sandboxed {
-            let patch = sandbox::patch(&name, entered, &Sandbox::default(), limits, &mut item.notes);
-            options::apply(&mut operation, &patch)?;
-        }
-        let mut manifest = item.manifest.clone();
-        if manifest.name.starts_with(LOCAL_NAMESPACE) {
-            mark_imported(&mut manifest, &value_names, self.file.as_deref());
-        }
-        let registration = Registration {
-            name: name.clone(),
-            manifest,
-            operation,
-        };
-        let change = self.work.register(registration, self.now)?;
-        server_data::check_new_secrets(&change.puts, &sealed.secrets)?;
-        self.accept(&name, &item, change, sealed);
-        Ok(())
-    }
-
-    /// Takes over a changed entry of a client's file.
-    fn update(&mut self, record: &ServerRecord, mut item: ImportItem) -> Result<(), RegistryError> {
-        let name = record.name.clone();
-        let before = record.operation.transport.as_ref();
-        let value_names = value_names(&mut item.transport);
-        let upgraded = keep_upgraded_package(&mut item.transport, record);
-        if let Some(package) = &upgraded {
-            let note = format!(
-                "it keeps {package} from `troupe catalog upgrade`, until its entry names another version"
-            );
-            self.note(item.index, &name, note);
-        }
-        let mut entered = self.entered.remove(&item.index);
-        if let Some(entered) = &mut entered {
-            self.use_recipe(&mut item, entered, &record.operation);
-        }
-        let sandboxed = entered.zip(self.sandbox.clone());
-        let mut sealed = self.sealed(&name, &mut item, Some(record))?;
-        let latest = record.latest().map(|version| &version.manifest.description);
-        let is_given = item.manifest.description != draft::local_manifest(&name, None, None).description;
-        let description = Some(item.manifest.description.clone());
-        let description = description.filter(|text| is_given && latest != Some(text));
-        let mut changes = match &sealed.transport {
-            Some(transport) => differences(before, transport),
-            None => Vec::new(),
-        };
-        changes.extend(description.is_some().then(|| "description".to_owned()));
-        if sandboxed.is_some() && record.operation.sandbox.is_none() {
-            changes.push("sandbox".to_owned());
-            let note = "in the sandbox, the server no longer sees the files that it has kept in its package or in the home folder of the node's user";
-            item.notes.push(note.to_owned());
-        }
-        if !item.enabled && item.shares_values && record.operation.enabled {
-            let note = match &item.tool_rules {
-                Some(rules) => {
-                    format!(
-                        "the file switches tools off, but the import adds no access rules; unless you have done so, run {rules}"
-                    )
-                }
-                None => format!(
-                    "the file disables the server, but the import does not; run `troupe server disable {name}`"
-                ),
-            };
-            self.note(item.index, &name, note);
-        }
-        let source = ServerSource::of(record, self.file.as_deref());
-        let may_replace = self.replace.contains(&name);
-        if changes.is_empty() {
-            if source == ServerSource::UnknownFile || (may_replace && source != ServerSource::SameFile) {
-                self.adopt(record, &value_names);
-            }
-            self.keep(&name, record, sealed);
-            return Ok(());
-        }
-        if !may_replace && let Some(objection) = source.objection() {
-            self.report.rejected.push(RejectedImport {
-                index: as_u32(item.index),
-                name: name.to_string(),
-                reason: format!(
-                    "the server of this name {objection}, and differs in: {}. To keep both, rename the entry in the file",
-                    changes.join(", ")
-                ),
-                would_replace: Some(name),
-            });
-            return Ok(());
-        }
-        // A server that waited for a value starts when nothing is missing any more.
-        let waited = before.is_some_and(|before| {
-            before
-                .secrets()
-                .iter()
-                .any(|secret| secret.account_value().is_none() && !self.vault.contains(secret))
-        });
-        let granted = record.operation.sandbox.clone().unwrap_or_default();
-        let mut patch = ServerPatch::default();
-        if let Some((entered, limits)) = &sandboxed {
-            patch = sandbox::patch(&name, entered, &granted, limits, &mut item.notes);
-        }
-        patch.description = description;
-        patch.enabled = (item.enabled && waited && sealed.unset.is_empty()).then_some(true);
-        let mut change = self
-            .work
-            .update(&name, &patch, sealed.transport.take(), self.now)?;
-        server_data::check_new_secrets(&change.puts, &sealed.secrets)?;
-        let records = change.puts.iter_mut();
-        for published in records.flat_map(|put| &mut Arc::make_mut(put).versions) {
-            let manifest = Arc::make_mut(&mut published.manifest);
-            mark_imported(manifest, &value_names, self.file.as_deref());
-            if upgraded.is_none() {
-                manifest.meta.remove(META_IMPORTED_PACKAGE);
-            }
-        }
-        item.notes.insert(0, format!("changed: {}", changes.join(", ")));
-        self.report.updated_names.push(name.clone());
-        self.accept(&name, &item, change, sealed);
-        Ok(())
-    }
-
-    /// Records that a server which equals its entry is from this file.
-    fn adopt(&mut self, record: &ServerRecord, value_names: &[String]) {
-        let Some(file) = self.file.as_deref() else { return };
-        let mut adopted = record.clone();
-        for published in &mut adopted.versions {
-            mark_imported(Arc::make_mut(&mut published.manifest), value_names, Some(file));
-        }
-        self.work.apply(updated(adopted, self.now));
-        self.touched.insert(record.name.clone());
-    }
-
-    /// A registered server gets its recipe only when it enters the sandbox, so that an administrator's later changes stay.
-    fn use_recipe(&self, item: &mut ImportItem, entered: &mut EnteredValues, stored: &Operation) {
-        if stored.sandbox.is_none() && self.sandbox.is_some() {
-            if let Some(recipe) = &mut entered.recipe
-                && stored.sharing_chosen == Some(true)
-            {
-                recipe.sharing = None;
-            }
-            sandbox::add_arguments(item, entered);
-        } else if let Some(recipe) = entered.recipe.take()
-            && stored.sandbox.is_some()
-        {
-            keep_recipe_arguments(&mut item.transport, &recipe, stored);
-        }
-    }
-
-    /// Publishes another version of a registry's entry.
-    fn publish(&mut self, record: &ServerRecord, mut item: ImportItem) -> Result<(), RegistryError> {
-        let name = record.name.clone();
-        let is_sandboxed = self.sandbox.is_some() && self.entered.contains_key(&item.index);
-        if is_sandboxed && record.operation.sandbox.is_none() {
-            let note =
-                format!("the server stays without the sandbox; run `troupe server set {name} --sandbox`");
-            self.note(item.index, &name, note);
-        }
-        if self.work.check_version(record, &item.manifest)? == PublishOutcome::Known {
-            self.keep(&name, record, SealedEntry::default());
-            return Ok(());
-        }
-        // The server runs what its latest version says, unless it was changed by hand.
-        let before = record.operation.transport.as_ref();
-        let follows = match record.latest() {
-            Some(latest) => derived(&name, &latest.manifest)?.as_ref() == before,
-            None => false,
-        };
-        let mut sealed = self.sealed(&name, &mut item, None)?;
-        let mut change = self.work.publish(&name, item.manifest.clone(), self.now)?;
-        let is_latest = change
-            .puts
-            .iter()
-            .filter_map(|record| record.latest())
-            .any(|latest| latest.manifest.version == item.manifest.version);
-        if is_latest && follows {
-            self.work.apply(change);
-            let transport = sealed.transport.take();
-            change = self
-                .work
-                .update(&name, &ServerPatch::default(), transport, self.now)?;
-        } else {
-            if is_latest && before.is_some() {
-                let note = "the import keeps the command or URL that was set in Troupe";
-                item.notes.push(note.to_owned());
-            }
-            sealed = SealedEntry::default();
-        }
-        self.report.updated_names.push(name.clone());
-        self.accept(&name, &item, change, sealed);
-        Ok(())
-    }
-
     /// An entry that changes nothing. Values may still be missing.
     fn keep(&mut self, name: &ServerName, record: &ServerRecord, sealed: SealedEntry) {
         self.share(sealed.shared);
@@ -462,71 +251,11 @@ impl ImportPlanner<'_> {
     }
 }
 
-/// The transport that a manifest describes, as it is registered.
-fn derived(name: &ServerName, manifest: &ServerJson) -> Result<Option<Transport>, RegistryError> {
-    let derived = derive::transport(manifest, &SuppliedValues::default());
-    let Some(mut draft) = derived.transport else {
-        return Ok(None);
-    };
-    name_values(&mut draft, &named(&derived.missing, name)?);
-    Ok(Some(seal::seal(name, draft, None)?.transport))
-}
-
 fn set_status(change: &mut RegistryChange, version: &str, status: OfficialStatus) {
     for record in &mut change.puts {
         let versions = Arc::make_mut(record).versions.iter_mut();
         for published in versions.filter(|published| published.manifest.version == version) {
             published.official.status = status;
         }
-    }
-}
-
-/// The first name that is free; when none is, the first with a number.
-fn free_name(state: &RegistryState, hints: &[String]) -> Option<ServerName> {
-    let is_free = |name: &ServerName| !name.is_builtin() && !state.servers().contains_key(name);
-    let names: Vec<ServerName> = hints
-        .iter()
-        .filter_map(|hint| ServerName::from_any(hint))
-        .collect();
-    if let Some(name) = names.iter().find(|name| is_free(name)) {
-        return Some(name.clone());
-    }
-    let first = names.first()?.as_str();
-    let stem = first.get(..first.len().min(56)).unwrap_or(first);
-    (2..=ENTRIES_MAX)
-        .filter_map(|number| ServerName::new(&format!("{stem}-{number}")).ok())
-        .find(is_free)
-}
-
-#[cfg(test)]
-mod tests {
-    #![allow(clippy::unwrap_used)]
-    use super::*;
-
-    #[test]
-    fn names_stay_free_of_each_other() {
-        let names = ["mcp", "mcp", "mcp"].map(str::to_owned);
-        let mut state = RegistryState::default();
-        for (index, expected) in ["mcp", "mcp-2", "mcp-3"].into_iter().enumerate() {
-            let name = free_name(&state, &names).unwrap();
-            assert_eq!(name.as_str(), expected);
-            let manifest = ServerJson {
-                name: format!("a/b{index}"),
-                description: "x".into(),
-                version: "1".into(),
-                ..ServerJson::default()
-            };
-            let new = Registration {
-                name,
-                manifest,
-                operation: Operation::default(),
-            };
-            state.apply(state.register(new, Timestamp::from_unix_ms(0)).unwrap());
-        }
-        assert_eq!(
-            free_name(&state, &["troupe".to_owned()]).unwrap().as_str(),
-            "troupe-2"
-        );
-        assert_eq!(free_name(&state, &["天".to_owned()]), None);
     }
 }
