@@ -1,5 +1,6 @@
-//! On whose behalf a task works. The value travels through mailboxes and [`Context::spawn`](crate::Context::spawn) like the trace
-//! context, but a client cannot choose it, and it never leaves the node. The runtime does not know its type.
+//! The principal on whose behalf a task works. It propagates through mailboxes and
+//! [`Context::spawn`](crate::Context::spawn) like the trace context, but a client cannot choose it, and it
+//! never leaves the node. The runtime does not know its type.
 
 use std::any::Any;
 use std::cell::RefCell;
@@ -9,7 +10,7 @@ tokio::task_local! {
     static CURRENT: RefCell<Option<ActingPrincipal>>;
 }
 
-/// The value that travels.
+/// A type-erased principal.
 #[derive(Clone)]
 pub struct ActingPrincipal(Arc<dyn Any + Send + Sync>);
 
@@ -19,7 +20,7 @@ impl ActingPrincipal {
     }
 }
 
-/// The value of the calling task.
+/// The principal of the calling task.
 pub fn current() -> Option<ActingPrincipal> {
     CURRENT
         .try_with(|current| current.borrow().clone())
@@ -27,12 +28,12 @@ pub fn current() -> Option<ActingPrincipal> {
         .flatten()
 }
 
-/// Sets the value for the rest of the enclosing [`within`]. Does nothing outside of one.
+/// Sets the principal for the rest of the enclosing [`within`]. Does nothing outside of one.
 pub fn set<T: Any + Send + Sync>(value: Arc<T>) {
     let _ = CURRENT.try_with(|current| current.replace(Some(ActingPrincipal(value))));
 }
 
-/// Runs a future with this value.
+/// Runs a future with this principal.
 pub fn within<F: Future>(
     acting: Option<ActingPrincipal>,
     future: F,

@@ -13,7 +13,7 @@ pub fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) ->
 /// Awaits [`blocking`] work that can fail.
 ///
 /// # Errors
-/// The work's own, or its panic as the same type.
+/// The work's own error, or its panic converted to the same type.
 pub async fn try_blocking<T, E>(work: impl FnOnce() -> Result<T, E> + Send + 'static) -> Result<T, E>
 where
     T: Send + 'static,

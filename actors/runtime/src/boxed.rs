@@ -4,8 +4,9 @@ use std::pin::Pin;
 
 /// Creates a future in a box, outside the caller's stack frame.
 ///
-/// With `Box::pin(future)`, the caller's frame has room for the whole future, and each poll touches every page of that room, even if
-/// the branch never runs. Allocating first also lets the compiler skip the copy of the part that is not initialised yet.
+/// With `Box::pin(future)`, the caller's stack frame reserves space for the whole future, and each poll
+/// touches every page of that space, even if the branch never runs. Allocating first also lets the compiler
+/// skip the copy of the part that is not initialised yet.
 #[inline(never)]
 pub fn boxed<F: Future>(create: impl FnOnce() -> F) -> Pin<Box<F>> {
     let room = Box::new_uninit();

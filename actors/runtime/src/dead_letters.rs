@@ -1,4 +1,4 @@
-//! What could not be delivered: counted, and the latest kept.
+//! Messages that could not be delivered. All are counted, and the latest are retained.
 
 use crate::clock;
 use std::collections::VecDeque;
@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use troupe_protocol::id::ActorPath;
 use troupe_protocol::observe::{DeadLetter, DeadLetterReason, DeadLetters};
 
-/// How many are kept.
+/// How many dead letters are retained.
 pub const KEPT_MAX: usize = 1_000;
 
 /// The dead letters of a node.
@@ -37,12 +37,12 @@ impl DeadLetterBox {
         latest.push_front(letter);
     }
 
-    /// How many there ever were.
+    /// The number of dead letters since the node started.
     pub fn total(&self) -> u64 {
         self.total.load(Relaxed)
     }
 
-    /// How many there ever were, and the latest, newest first.
+    /// The total count, and the latest dead letters, newest first.
     pub fn read(&self) -> DeadLetters {
         DeadLetters {
             total: self.total(),

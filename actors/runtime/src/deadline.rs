@@ -8,7 +8,7 @@ use tokio::time::Instant;
 pub struct Deadline(Instant);
 
 impl Deadline {
-    /// So long from now.
+    /// A deadline this long from now.
     pub fn within(time: Duration) -> Self {
         Self(Instant::now() + time)
     }
@@ -21,7 +21,7 @@ impl Deadline {
         self.0
     }
 
-    /// How long until then; zero afterwards.
+    /// The time until the deadline; zero once it has passed.
     pub fn remaining(self) -> Duration {
         self.0.saturating_duration_since(Instant::now())
     }

@@ -1,23 +1,23 @@
 //! The layer over ractor that every actor goes through.
 //!
-//! ractor gives tasks with links, signals before messages, and panics caught. It gives no bound on a mailbox, no look
-//! inside, no restart strategy and no way to follow a request; those are here, once, so that every actor has them:
+//! ractor provides linked tasks, signals that overtake messages, and caught panics. It has no bounded
+//! mailboxes, introspection, restart strategies or tracing; this crate adds those for every actor:
 //!
 //! | module | what |
 //! |---|---|
 //! | [`actor`] | actors and what runs them: [`mailbox`], [`context`], [`supervisor`], [`directory`], [`system`] |
-//! | [`metrics`] | what is counted of an actor |
-//! | [`trace`] | following one request through the actors, and what an exporter gets of it |
+//! | [`metrics`] | an actor's counters and histograms |
+//! | [`trace`] | tracing a request through the actors, and exporting its spans |
 //! | [`acting`] | on whose behalf a task works |
-//! | [`dead_letters`] | what could not be delivered |
+//! | [`dead_letters`] | messages that could not be delivered |
 //! | [`timers`] | timeouts that requests rarely reach |
 //! | [`clock`], `periodic`, `blocking` | the time of day, periodic work, and work that blocks its thread |
-//! | [`warnings`] | what a person should look at |
+//! | [`warnings`] | warnings for operators, derived from the actors' reports |
 //! | `testkit` | probe actors and crash injection for tests |
 //!
-//! A mailbox is made before its actor and outlives each of the actor's lives: senders need not know about
-//! restarts, and messages that waited during a restart are handled after it. Only the message in hand is lost with a
-//! crash; its sender gets an error at once.
+//! A mailbox is created before its actor and survives the actor's restarts: senders need not know about
+//! restarts, and messages that were queued during a restart are handled after it. A crash loses only the
+//! current message, whose sender gets an error at once.
 //!
 //! State snapshots are answered ahead of queued messages, so that an actor with a long queue can be inspected; a busy
 //! one answers `Timeout` with its last known state. A restart by an operator does not count towards the restart

@@ -1,4 +1,4 @@
-//! What is counted of an actor. Writing costs a few atomic additions a message and takes no lock that is contended.
+//! An actor's metrics. Recording costs a few atomic additions per message, and takes no contended lock.
 
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
@@ -14,7 +14,7 @@ const BUCKETS: usize = STEPS * OCTAVES;
 /// Powers of two, in microseconds, at which the buckets of a [`Distribution`] end: from 0.1 ms to a minute.
 const BOUNDS_LOG2_US: [u32; 10] = [7, 10, 12, 14, 16, 18, 20, 22, 24, 26];
 
-/// Times in microseconds, counted in buckets that grow with the time.
+/// Durations in microseconds, counted in exponential buckets.
 #[derive(Debug)]
 pub struct Histogram {
     buckets: [AtomicU32; BUCKETS],
@@ -71,7 +71,7 @@ impl Histogram {
         }
     }
 
-    /// Adds all times, in seconds, to those of other actors.
+    /// Adds this histogram, in seconds, to the total of several actors.
     fn add_to(&self, total: &mut Distribution) {
         const US_PER_SECOND: f64 = 1e6;
         if total.counts.is_empty() {
@@ -120,7 +120,7 @@ fn upper_bound_us(bucket: usize) -> u64 {
     ((STEPS as u64 + step + 1) << (octave - 2)) - 1
 }
 
-/// What is counted of one actor over all its lives.
+/// The metrics of one actor, across its restarts.
 #[derive(Debug, Default)]
 pub struct Metrics {
     pub handled: AtomicU64,
@@ -131,7 +131,7 @@ pub struct Metrics {
     /// Calls that used the actor's connection without a message.
     pub calls: AtomicU64,
     pub calls_failed: AtomicU64,
-    /// Lives after the first.
+    /// Starts after the first.
     pub restarts: AtomicU32,
     /// Time in the mailbox.
     pub waiting: Histogram,
@@ -139,7 +139,7 @@ pub struct Metrics {
     pub handling: Histogram,
 }
 
-/// What is counted of all actors of one kind, including those that are gone.
+/// The summed metrics of all actors of one kind, including removed ones.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct KindTotals {
     pub handled: u64,

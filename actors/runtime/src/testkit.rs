@@ -1,4 +1,4 @@
-//! For tests: probe actors that keep their messages, and crashes on demand.
+//! For tests: probe actors that pass their messages to the test, and crash injection.
 //!
 //! Time is paused with tokio's own means: `#[tokio::test(start_paused = true)]`.
 
@@ -35,10 +35,7 @@ impl Crash {
     }
 }
 
-/// Makes an actor crash as if its next handler had.
-///
-/// # Errors
-/// When there is no such actor.
+/// Injects a crash, as if the actor's next handler had failed.
 pub fn crash(system: &System, id: ActorId, crash: Crash) -> Result<(), CommandError> {
     system.directory().crash(id, crash)
 }
@@ -74,9 +71,6 @@ pub fn probe<M: Message + Sync>(
 }
 
 /// Starts children under a supervisor of their own at `node`.
-///
-/// # Errors
-/// When the supervisor cannot be started.
 pub async fn start(system: &System, children: Vec<ChildSpec>) -> Result<Root, ActorError> {
     let spec = SupervisorSpec::new(system, ActorPath::new("node"));
     system
@@ -85,17 +79,14 @@ pub async fn start(system: &System, children: Vec<ChildSpec>) -> Result<Root, Ac
 }
 
 /// As [`start`], and waits until all actors have started.
-///
-/// # Errors
-/// When they do not start in time.
 pub async fn start_and_wait(system: &System, children: Vec<ChildSpec>) -> Result<Root, ActorError> {
     let root = start(system, children).await?;
     eventually(PATIENCE, || system.directory().all_started()).await?;
     Ok(root)
 }
 
-/// How long tests wait for what must happen. Patience costs nothing where it does happen, and a machine that is busy
-/// with other things, or slow, must not be taken for a defect: what is to happen *soon* is measured by benchmarks.
+/// The timeout for events that a test expects. It is long, so that a busy or slow machine fails no test, and
+/// costs nothing when the event comes. Benchmarks measure speed.
 pub const PATIENCE: Duration = Duration::from_secs(60);
 
 /// The deadline of requests in tests.
@@ -103,10 +94,7 @@ pub fn soon() -> Deadline {
     Deadline::within(PATIENCE)
 }
 
-/// Waits until a condition holds, looking every few milliseconds.
-///
-/// # Errors
-/// When it does not hold in time.
+/// Polls a condition every few milliseconds until it holds, or fails after `within`.
 pub async fn eventually(within: Duration, mut condition: impl FnMut() -> bool) -> Result<(), ActorError> {
     let look = async {
         while !condition() {

@@ -1,7 +1,7 @@
 //! Timers for timeouts that requests rarely reach.
 //!
-//! All threads share the lock under which the runtime adds and removes timers. So requests use the timers of earlier ones: a running
-//! timer gets a later deadline without the lock.
+//! tokio adds and removes timers under a lock that all threads share. So requests reuse the timers of earlier
+//! requests: a running timer gets a later deadline without that lock.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -13,10 +13,10 @@ use tokio::time::{Instant, Sleep, sleep_until};
 /// Maximum number of unused timers; further ones are removed.
 const UNUSED_MAX: usize = 64;
 
-/// Timers that requests use one after the other.
+/// A pool of reusable timers.
 #[derive(Debug, Default)]
 pub struct Timers {
-    /// They run on. At its end, a timer may wake the task that used it last, which finds nothing to do.
+    /// Unused timers keep running. One that fires may spuriously wake the task that used it last.
     unused: Mutex<Vec<Pin<Box<Sleep>>>>,
 }
 

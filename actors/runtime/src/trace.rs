@@ -1,9 +1,11 @@
-//! Following one request through the actors: which step caused which, how long each waited and worked.
+//! Tracing of a request through the actors: which span (a "step") caused which, and how long each was queued
+//! and ran.
 //!
-//! The context travels by itself: [`Mailbox`](super::Mailbox) and [`Context::spawn`](super::Context::spawn) take it
-//! from the task they are called in. Work without a context (timers, probes) is not recorded.
+//! The trace context propagates implicitly: [`Mailbox`](super::Mailbox) and
+//! [`Context::spawn`](super::Context::spawn) take it from the calling task. Work without a context (timers,
+//! probes) is not recorded.
 //!
-//! The latest traces stay here for the console. [`export`] has what an exporter gets besides.
+//! The latest traces are stored here for the console. [`export`] defines what an exporter receives.
 //!
 //! Beyond [`TRACES_MAX`] requests a second, a step stays in its task until it ends, and is stored only if it failed, was slow, or
 //! belongs to a stored trace.
@@ -29,26 +31,26 @@ pub mod export;
 
 use export::{AttributeValue, FinishedSpan, SpanExporter};
 
-/// Traces kept; the one begun first goes first.
+/// How many traces are retained; the oldest is evicted first.
 pub const TRACES_MAX: usize = 1_000;
-/// Failed and slow traces that are kept beyond these.
+/// How many failed, slow or unfinished traces are retained in addition.
 const NOTABLE_MAX: usize = 500;
-/// An ordinary request does not push out a trace that is younger.
+/// An ordinary request does not evict a trace that is younger than this.
 const RETENTION_MIN: Duration = Duration::from_secs(1);
 const SLOW_FROM_US: u64 = 1_000_000;
-/// Steps kept of one trace; more are counted but not kept.
+/// How many spans of one trace are retained; further ones are only counted.
 pub const SPANS_PER_TRACE_MAX: usize = 512;
 
 tokio::task_local! {
     static CURRENT: TraceParent;
 }
 
-/// The step that the calling task is at, if it works for a traced request.
+/// The current span of the calling task, if the task works for a traced request.
 pub fn current() -> Option<TraceContext> {
     CURRENT.try_with(|current| current.context).ok()
 }
 
-/// Runs a future as the given step, or as no step at all.
+/// Runs a future in the given span, if there is one.
 pub fn within<F: Future>(
     context: Option<TraceContext>,
     future: F,
@@ -56,7 +58,7 @@ pub fn within<F: Future>(
     below(context.map(TraceContext::as_parent), future)
 }
 
-/// As [`within`], for a step of another program, whose decision on the export of the trace is kept.
+/// As [`within`], for a span of another program, whose sampling decision is kept.
 pub fn below<F: Future>(parent: Option<TraceParent>, future: F) -> impl Future<Output = F::Output> + use<F> {
     match parent {
         Some(parent) => Either::Left(CURRENT.scope(parent, future)),
@@ -64,7 +66,7 @@ pub fn below<F: Future>(parent: Option<TraceParent>, future: F) -> impl Future<O
     }
 }
 
-/// As [`within`], for what does not wait.
+/// As [`within`], for synchronous code.
 pub fn entered<T>(context: Option<TraceContext>, work: impl FnOnce() -> T) -> T {
     match context {
         Some(context) => CURRENT.sync_scope(context.as_parent(), work),
@@ -83,7 +85,7 @@ fn new_span_id(is_sampled: bool) -> SpanId {
     SpanId(if is_sampled { random | 1 } else { random & !1 })
 }
 
-/// What the step that caused another decided on the export of their trace.
+/// The sampling decision of a parent span.
 fn decision_of(cause: SpanId) -> bool {
     let of_current =
         CURRENT.try_with(|current| (current.context.span == cause).then_some(current.is_sampled));
@@ -112,7 +114,7 @@ struct RecordedTrace {
 #[derive(Debug, Default)]
 struct StoredTraces {
     traces: FastMap<CorrelationId, RecordedTrace>,
-    /// With the time at which each was stored.
+    /// The traces in the order of their storing, each with the time at which it was stored.
     order: VecDeque<(CorrelationId, Instant)>,
     notable: VecDeque<CorrelationId>,
 }
@@ -123,14 +125,14 @@ impl StoredTraces {
         self.order.len() < TRACES_MAX || self.order.front().is_some_and(is_old)
     }
 
-    /// Returns the trace that had to make room, to be freed without the lock.
+    /// Stores a span. Returns the evicted trace, so that the caller frees it outside the lock.
     fn add(&mut self, correlation_id: CorrelationId, record: SpanRecord) -> Option<RecordedTrace> {
         let recorded = self.traces.entry(correlation_id).or_insert_with(|| {
             self.order.push_back((correlation_id, Instant::now()));
             RecordedTrace::default()
         });
         if recorded.spans.len() < SPANS_PER_TRACE_MAX {
-            // A step that is stored at its end comes after those that it caused.
+            // A span that is stored when it ends arrives after its children, so insert it before them.
             let caused = recorded
                 .spans
                 .iter()
@@ -181,19 +183,19 @@ pub struct OpenSpan<'a> {
     is_exported: bool,
 }
 
-/// What a step is, when it begins.
+/// The description of a span that begins.
 pub(super) struct TraceStep<'a> {
     pub actor: &'a ActorPath,
     pub kind: &'static str,
-    /// Written only if the step is stored.
+    /// Formatted only if the span is stored or exported.
     pub message: &'a (dyn Display + Sync),
     pub waited: Duration,
 }
 
 impl TraceStore {
-    /// Exports spans there from now on. Only the first exporter counts.
+    /// Sets the exporter of spans. Later calls have no effect.
     pub fn export_to(&self, exporter: Arc<dyn SpanExporter>) {
-        // A node has one.
+        // A node has only one exporter.
         let _ = self.exporter.set(exporter);
     }
 
@@ -202,14 +204,15 @@ impl TraceStore {
         self.exporter.get().is_some()
     }
 
-    /// What a request to another program carries, so that its spans belong to the trace; nothing if none are exported.
+    /// The trace context for a request to another program, so that its spans join the trace; `None` without
+    /// an exporter.
     pub fn outgoing(&self) -> Option<TraceParent> {
         self.exporter.get()?;
         current().map(TraceContext::as_parent)
     }
 
-    /// Sets an attribute of the step that the calling task is at, if that step is exported. Attributes leave the node: they must not
-    /// contain people's data.
+    /// Sets an attribute of the calling task's current span, if that span is exported. Attributes leave the
+    /// node: they must not contain people's data.
     pub fn annotate<V: Into<AttributeValue>>(&self, key: &'static str, value: impl FnOnce() -> V) {
         let Some(step) = self.exporter.get().and_then(|_| current()) else {
             return;
@@ -258,7 +261,7 @@ impl TraceStore {
         open
     }
 
-    /// Records something that an actor did while it handled a message, below the step that the calling task is at.
+    /// Records an event in an actor's handler, as a child of the calling task's current span.
     pub fn note(
         &self,
         correlation_id: CorrelationId,
@@ -322,7 +325,8 @@ fn summary(correlation_id: CorrelationId, recorded: &RecordedTrace) -> TraceSumm
     }
 }
 
-/// The first step's message. All calls of MCP clients have one route, so the server and what is called tell them apart.
+/// The first span's message. All calls of MCP clients share one route, so their title names the server and
+/// what is called instead.
 fn title_of(recorded: &RecordedTrace) -> String {
     let Some(first) = recorded.spans.first() else {
         return String::new();
@@ -333,7 +337,7 @@ fn title_of(recorded: &RecordedTrace) -> String {
     match recorded.spans.iter().find(is_call) {
         Some(call) if first.message.starts_with("POST /mcp") => {
             let called = call.message.strip_prefix("tools/call ");
-            // A connection for one client only has a suffix.
+            // The name of a connection that serves only one client has a suffix.
             let server = call.actor.name().split('@').next().unwrap_or_default();
             format!("{server}: {}", called.unwrap_or(&call.message))
         }
@@ -374,7 +378,7 @@ impl SpanRecord {
 }
 
 impl OpenSpan<'_> {
-    /// What messages sent during this step carry.
+    /// The trace context for messages that are sent during this span.
     pub fn context(&self) -> TraceContext {
         self.context
     }
@@ -445,7 +449,7 @@ impl OpenSpan<'_> {
         }
     }
 
-    /// Runs a future as this step and ends the step with the outcome that the future's output has.
+    /// Runs a future in this span, and ends the span with the outcome of the future's output.
     pub(super) async fn run<F: Future>(
         self,
         future: F,

@@ -1,17 +1,17 @@
-//! What a person should look at, worked out from the actors' reports. Pure.
+//! Warnings for operators, derived from the actors' reports. Pure.
 
 use troupe_protocol::api::{Remedy, RemedyAction, Severity, Warning, WarningCode, WarningScope};
 use troupe_protocol::observe::{ActorReport, ActorStatus};
 use troupe_protocol::routing::{ModelState, ModelStatus};
 use troupe_protocol::server::ServerName;
 
-/// A mailbox this full is growing faster than it is worked off: a quarter of its bound.
+/// A mailbox that is filled to a quarter of its capacity causes a warning: its actor does not keep up.
 const MAILBOX_SHARE: u32 = 4;
-/// A message that waits this long, in milliseconds, waits too long.
+/// A message that is queued for this many milliseconds causes a warning.
 const WAITING_MS: u64 = 5_000;
-/// A handler that runs this long, in milliseconds, keeps its actor from everything else.
+/// A handler that runs for this many milliseconds causes a warning, because it blocks its actor.
 const HANDLING_MS: u64 = 10_000;
-/// So many restarts are no accident.
+/// This many restarts cause a warning.
 const RESTARTS: u32 = 3;
 /// The most offline servers that the warning names.
 const OFFLINE_NAMED_MAX: usize = 5;

@@ -1,5 +1,5 @@
-//! The ractor shell that runs an actor: takes messages from the mailbox, times and traces their handling, catches
-//! what goes wrong, and leaves the reason of the end where the supervisor finds it.
+//! The ractor shell that runs an actor: takes messages from the mailbox, times and traces their handling,
+//! catches errors and panics, and records the exit reason for the supervisor.
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -18,10 +18,11 @@ use super::{Actor, ActorError, ChildEnded, Message};
 use crate::acting;
 use crate::trace::TraceStep;
 
-/// Messages handled before ractor gets its turn again, so that a kill or a child's end is not kept waiting.
+/// Messages handled before control returns to ractor, so that a kill or a child's exit is not delayed.
 const MESSAGES_PER_WAKE_MAX: usize = 32;
 
-/// What ractor runs. It is not generic, because ractor's loop is large and would be compiled again for each kind of actor.
+/// The actor that ractor runs. It is not generic, because ractor's loop is large and would be compiled again
+/// for each kind of actor.
 #[derive(Clone)]
 pub(super) struct ActorAdapter {
     begin_life: Arc<dyn Fn(ActorRef<WakeSignal>) -> Box<dyn AnyLife> + Send + Sync>,
@@ -94,10 +95,10 @@ impl ractor::Actor for ActorAdapter {
     }
 }
 
-/// An error ends the actor's life.
+/// An error terminates the actor.
 type HandlerResult = Result<(), ActorProcessingErr>;
 
-/// A [`Incarnation`] of any kind of actor.
+/// An [`Incarnation`] of any kind of actor.
 pub(super) trait AnyLife: Send {
     fn start(&mut self) -> BoxFuture<'_, HandlerResult>;
     fn wake(&mut self, myself: ActorRef<WakeSignal>) -> BoxFuture<'_, HandlerResult>;
@@ -109,7 +110,7 @@ pub(super) trait AnyLife: Send {
     fn stop(&mut self) -> BoxFuture<'_, ()>;
 }
 
-/// One life of the actor.
+/// One run of the actor, from a start or restart to its exit.
 struct Incarnation<A: Actor> {
     actor: A,
     ctx: Context<A>,
@@ -233,7 +234,7 @@ impl<A: Actor> Incarnation<A> {
         self.account_for(name, handled)
     }
 
-    /// Turns what went wrong in a handler into the end of this life.
+    /// Records a handler's failure, and returns the error that terminates the actor.
     fn account_for(&self, message: &'static str, handled: Result<(), HandlerFailure>) -> HandlerResult {
         let Err(failure) = handled else { return Ok(()) };
         let reason = failure.into_exit();
@@ -244,7 +245,7 @@ impl<A: Actor> Incarnation<A> {
 
     fn fail(&self, reason: ExitReason) -> ActorProcessingErr {
         let record = &self.ctx.mailbox().channel().record;
-        // The state may be broken after a panic; what it still says of itself helps to find out why.
+        // The state may be broken after a panic, but its snapshot still helps to find the cause.
         if let Ok(snapshot) = std::panic::catch_unwind(AssertUnwindSafe(|| self.actor.snapshot())) {
             record.keep_snapshot(snapshot);
         }
@@ -254,7 +255,7 @@ impl<A: Actor> Incarnation<A> {
     }
 }
 
-/// What can go wrong in a handler.
+/// How a handler failed.
 enum HandlerFailure {
     Error(ActorError),
     Panic(String),

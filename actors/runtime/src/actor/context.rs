@@ -1,4 +1,4 @@
-//! What an actor may do while it works.
+//! An actor's access to the runtime: its mailbox, tasks and timers.
 
 use std::future::Future;
 use std::panic::AssertUnwindSafe;
@@ -23,7 +23,7 @@ use crate::acting::{self, ActingPrincipal};
 use crate::periodic::{Tick, Ticker};
 use crate::trace::{self, TraceStep};
 
-/// An actor's hold on the world during one life.
+/// The runtime's services for one incarnation of an actor, which lasts from a start to its exit.
 pub struct Context<A: Actor> {
     mailbox: Mailbox<A::Message>,
     pub(super) life: ractor::ActorCell,
@@ -35,7 +35,7 @@ pub struct Context<A: Actor> {
 pub struct TimerHandle(AbortHandle);
 
 impl TimerHandle {
-    /// Takes the message back, if it has not been sent.
+    /// Cancels the timer, unless its message has already been sent.
     pub fn cancel(&self) {
         self.0.abort();
     }
@@ -61,8 +61,9 @@ impl<A: Actor> Context<A> {
         &self.mailbox.channel().system
     }
 
-    /// Runs a future beside the actor. It belongs to the trace of the message in hand, shows there as a step named
-    /// `name`, and ends with the actor. A panic in it is counted as the actor's error but does not end the actor.
+    /// Spawns a task that is aborted when the actor exits. The task appears in the current message's trace as
+    /// a span named `name`. A panic in the task counts as an error of the actor, but does not terminate the
+    /// actor.
     pub fn spawn(
         &self,
         name: &'static str,
@@ -72,7 +73,8 @@ impl<A: Actor> Context<A> {
             .spawn(trace::current(), acting::current(), name, Box::pin(future))
     }
 
-    /// As [`spawn`](Self::spawn), for work that outlasts the request that started it. The work belongs to no trace, and is the node's own.
+    /// As [`spawn`](Self::spawn), for work that outlasts the request that started it. The task has no trace
+    /// and no acting principal.
     pub fn spawn_untraced(
         &self,
         name: &'static str,
@@ -81,7 +83,7 @@ impl<A: Actor> Context<A> {
         self.tasks.spawn(None, None, name, Box::pin(future))
     }
 
-    /// Runs a future beside the actor and sends its output to the actor, whose mailbox takes it also when it is full.
+    /// Spawns a task and sends its output to the actor, even if the mailbox is full.
     pub fn spawn_to_self(
         &self,
         name: &'static str,
@@ -93,22 +95,23 @@ impl<A: Actor> Context<A> {
         })
     }
 
-    /// Sends a message to the actor itself after a while, also when its mailbox is full. Timers begin work of their own:
-    /// they carry no trace.
+    /// Sends a message to the actor itself after a delay, even if its mailbox is full. The message carries no
+    /// trace context.
     pub fn send_after(&self, delay: Duration, message: A::Message) -> TimerHandle {
         let mailbox = self.mailbox.clone();
         let send = Box::new(move || mailbox.tell_own(message));
         TimerHandle(self.tasks.run_after(delay, send))
     }
 
-    /// Sends a message to the actor itself once in each period, until it stops. At most one waits in the mailbox.
+    /// Sends a message to the actor itself once per period, until the actor stops. At most one such message
+    /// is queued.
     pub fn every(&self, period: Duration, message: fn(Tick) -> A::Message) {
         let mailbox = self.mailbox.clone();
         self.tasks
             .run_every(period, Box::new(move |tick| mailbox.tell_own(message(tick))));
     }
 
-    /// Ends the actor after the message in hand: its work is done.
+    /// Stops the actor normally after the current message.
     pub fn stop(&self) {
         self.stop_with(ExitReason::Normal);
     }
@@ -118,7 +121,7 @@ impl<A: Actor> Context<A> {
     }
 }
 
-/// The tasks of one life. They are aborted when it ends, so that no task outlives its owner.
+/// The tasks of one incarnation. They are aborted when the actor exits, so that no task outlives its owner.
 ///
 /// Their futures are boxed, because tokio's code for a task would otherwise be compiled again for each of them.
 struct OwnedTasks {
@@ -214,7 +217,7 @@ impl Drop for CountedTask {
     }
 }
 
-/// What a panic said.
+/// The message of a panic.
 pub(super) fn panic_text(panic: &(dyn std::any::Any + Send)) -> String {
     let text = panic.downcast_ref::<&str>().map(|text| (*text).to_owned());
     text.or_else(|| panic.downcast_ref::<String>().cloned())

@@ -18,26 +18,26 @@ use super::supervisor::SupervisorMessage;
 use crate::deadline::Deadline;
 use crate::metrics::KindTotals;
 
-/// Stopped actors that stay visible, so that one can see why they ended.
+/// How many stopped actors ("ghosts") stay listed, so that an operator can see why they exited.
 pub const GHOSTS_MAX: usize = 256;
 const WAITING_SHOWN_MAX: usize = 50;
 
-/// An actor as the runtime sees it, whatever its messages are.
+/// An actor, with its message type erased.
 pub(super) trait AnyActor: Send + Sync {
     fn record(&self) -> &ActorRecord;
-    /// How many messages wait, and since when the oldest does.
+    /// The number of queued messages, and when the oldest was queued.
     fn depth(&self) -> (u32, Option<Instant>);
     /// The oldest waiting messages.
     fn waiting(&self, messages_max: usize) -> Vec<WaitingMessage>;
     fn gate(&self) -> MailboxState;
-    /// Tells the actor something ahead of all messages.
+    /// Sends a control message, which is handled before all queued messages.
     fn control(&self, control: ControlMessage);
     fn set_suspended(&self, suspended: bool);
     fn drain(&self);
     fn kill(&self);
-    /// The actor will not live again: refuse messages, and declare dead those that wait.
+    /// The actor will not restart: rejects new messages, and records queued ones as dead letters.
     fn close(&self);
-    /// The actor will live again: let messages wait.
+    /// The actor will restart: messages stay queued.
     fn pause_for_restart(&self);
 }
 
@@ -78,12 +78,12 @@ struct DirectoryEntries {
     ports: BTreeMap<ActorId, Arc<dyn AnyActor>>,
     by_path: HashMap<ActorPath, ActorId>,
     ghosts: VecDeque<ActorId>,
-    /// What was counted of actors that are no longer here, by kind.
+    /// The metrics of removed actors, by kind.
     gone: BTreeMap<&'static str, KindTotals>,
 }
 
 impl DirectoryEntries {
-    /// The path leads to this actor from now on. A ghost makes way for it.
+    /// Registers the actor under its path. A stopped actor at that path is removed.
     fn put(&mut self, port: Arc<dyn AnyActor>) {
         let id = port.record().id;
         let path = port.record().path.clone();
@@ -119,7 +119,7 @@ impl ActorDirectory {
         self.entries.write().put(port);
     }
 
-    /// The actor has ended for good: it stays visible until enough others have ended after it.
+    /// Marks the actor as stopped. It stays listed until [`GHOSTS_MAX`] others have stopped after it.
     pub(super) fn bury(&self, id: ActorId) {
         let mut entries = self.entries.write();
         if entries.ghosts.contains(&id) {
@@ -137,7 +137,7 @@ impl ActorDirectory {
         }
     }
 
-    /// The actor starts, for the first time or again.
+    /// Registers an actor that starts or restarts.
     pub(super) fn revive(&self, port: &Arc<dyn AnyActor>) {
         let id = port.record().id;
         let mut entries = self.entries.write();
@@ -145,7 +145,7 @@ impl ActorDirectory {
         entries.put(Arc::clone(port));
     }
 
-    /// The actor was not started, because another one has its path.
+    /// Removes an actor that was not started because another one has its path.
     pub(super) fn refuse(&self, refused: ActorId, holder: &ActorRecord) {
         let mut entries = self.entries.write();
         entries.ghosts.retain(|ghost| *ghost != refused);
@@ -167,7 +167,7 @@ impl ActorDirectory {
         self.entries.read().by_path.get(path).copied()
     }
 
-    /// How many actors there are, ghosts left out.
+    /// The number of actors, without the stopped ones.
     pub fn len(&self) -> usize {
         let entries = self.entries.read();
         entries.ports.len() - entries.ghosts.len()
@@ -188,7 +188,7 @@ impl ActorDirectory {
         ports.iter().map(|port| port.report()).collect()
     }
 
-    /// What is counted of all actors since the node started, by kind.
+    /// The metrics of all actors since the node started, by kind.
     pub fn totals(&self) -> BTreeMap<&'static str, KindTotals> {
         let entries = self.entries.read();
         let mut totals = entries.gone.clone();
@@ -198,7 +198,7 @@ impl ActorDirectory {
         totals
     }
 
-    /// Whether every actor below this path has rebuilt its state.
+    /// Whether no actor is starting or restarting.
     pub fn all_started(&self) -> bool {
         let entries = self.entries.read();
         entries
@@ -207,10 +207,7 @@ impl ActorDirectory {
             .all(|port| matches!(port.record().phase(), ActorPhase::Running | ActorPhase::Stopped))
     }
 
-    /// Everything about one actor. Its state is asked for, but not waited for beyond the deadline.
-    ///
-    /// # Errors
-    /// [`CommandError::NotFound`].
+    /// All details of one actor. Waits for a snapshot of its state until the deadline at most.
     pub async fn detail(&self, id: ActorId, deadline: Deadline) -> Result<ActorDetail, CommandError> {
         let port = self.port(id)?;
         let snapshot = snapshot(port.as_ref(), deadline).await;
@@ -239,10 +236,8 @@ impl ActorDirectory {
         })
     }
 
-    /// Does something to an actor.
-    ///
-    /// # Errors
-    /// [`CommandError`]; that the command was accepted does not mean that it has been carried out yet.
+    /// Sends an operator's command to an actor. `Ok` means that the command was accepted; it may take effect
+    /// later.
     pub fn command(&self, id: ActorId, command: ActorCommand) -> Result<(), CommandError> {
         let port = self.port(id)?;
         let record = port.record();
@@ -274,7 +269,7 @@ impl ActorDirectory {
         Ok(())
     }
 
-    /// Makes an actor crash as if its next handler had; for tests.
+    /// Injects a crash, as if the actor's next handler had failed; for tests.
     #[cfg(any(test, feature = "testkit"))]
     pub(crate) fn crash(&self, id: ActorId, crash: crate::testkit::Crash) -> Result<(), CommandError> {
         self.port(id)?.control(ControlMessage::Crash(crash));

@@ -1,7 +1,7 @@
-//! Bounded mailboxes, and asking with a deadline.
+//! Bounded mailboxes, and requests with a deadline.
 //!
-//! ractor's own mailboxes are unbounded and cannot be looked into, so messages wait here and ractor only carries a
-//! wake-up: at most one at a time, sent when an idle actor has something to do.
+//! ractor's own mailboxes are unbounded and cannot be inspected, so messages are queued here and ractor only
+//! carries a wake-up signal: at most one at a time, sent when an idle actor has work.
 
 use std::collections::VecDeque;
 use std::future::Future;
@@ -27,12 +27,13 @@ use crate::deadline::Deadline;
 use crate::opaque::OpaqueArc;
 use crate::trace;
 
-/// The capacity of a mailbox for which nothing else is stated, in messages.
+/// The default capacity of a mailbox, in messages.
 pub const MESSAGES_MAX: u32 = 1_024;
 /// The pause before a message is sent again to a full mailbox.
 const TELL_AGAIN: Duration = Duration::from_millis(20);
 
-/// Where an actor is reached: cheap to clone, made before the actor is started, valid through all its lives.
+/// An actor's address. It is cheap to clone, is created before the actor starts, and stays valid across
+/// restarts.
 pub struct Mailbox<M: Message> {
     channel: OpaqueArc<MailboxChannel<M>>,
 }
@@ -58,7 +59,7 @@ pub enum SendError {
     #[error("component {actor} is overloaded ({messages_max} messages are waiting); retry later")]
     Overloaded {
         actor: ActorPath,
-        /// How many may wait.
+        /// The mailbox's capacity.
         messages_max: u32,
     },
     /// The actor has ended, or is draining.
@@ -66,14 +67,14 @@ pub enum SendError {
     Stopped { actor: ActorPath },
 }
 
-/// Why there is no answer.
+/// Why a request got no reply.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AskError {
     /// The mailbox is full.
     #[error("component {actor} is overloaded ({messages_max} messages are waiting); retry later")]
     Overloaded {
         actor: ActorPath,
-        /// How many may wait.
+        /// The mailbox's capacity.
         messages_max: u32,
     },
     /// The actor has ended, or is draining.
@@ -81,7 +82,7 @@ pub enum AskError {
     Stopped { actor: ActorPath },
     #[error("component {actor} did not respond in time (message: {message}); retry later")]
     DeadlineExceeded { actor: ActorPath, message: &'static str },
-    /// The actor died, or dropped the question.
+    /// The actor crashed, or dropped the request.
     #[error("component {actor} failed during the request (message: {message}); retry later")]
     NoReply { actor: ActorPath, message: &'static str },
 }
@@ -115,18 +116,18 @@ impl Coded for AskError {
     }
 }
 
-/// Where an answer goes. Dropping it tells the asker that there will be none.
+/// The reply channel of a request. Dropping it tells the caller that no reply will come.
 #[derive(Debug)]
 pub struct Reply<T>(oneshot::Sender<T>);
 
 impl<T> Reply<T> {
-    /// A reply and where it arrives; for tests and for answering outside of an ask.
+    /// A reply channel and its receiver; for tests and for replies outside of [`Mailbox::ask`].
     pub fn channel() -> (Self, oneshot::Receiver<T>) {
         let (sender, receiver) = oneshot::channel();
         (Self(sender), receiver)
     }
 
-    /// Answers. The asker may be gone by now, which is no concern of the one who answers.
+    /// Sends the reply. It is discarded if the caller no longer waits.
     pub fn send(self, answer: T) {
         let _ = self.0.send(answer);
     }
@@ -164,7 +165,7 @@ impl<M: Message> Mailbox<M> {
         }
     }
 
-    /// Where the actor stands in the supervision tree.
+    /// The actor's path in the supervision tree.
     pub fn path(&self) -> &ActorPath {
         &self.channel.record.path
     }
@@ -172,7 +173,8 @@ impl<M: Message> Mailbox<M> {
     /// Puts a message into the mailbox.
     ///
     /// # Errors
-    /// At once [`SendError::Overloaded`] when it is full, [`SendError::Stopped`] when the actor takes no more.
+    /// Fails at once: [`SendError::Overloaded`] if the mailbox is full, [`SendError::Stopped`] if the actor
+    /// has stopped or is draining.
     pub fn tell(&self, message: M) -> Result<(), SendError> {
         self.channel
             .push(Envelope::new(message, None), CapacityCheck::Bounded)
@@ -185,19 +187,17 @@ impl<M: Message> Mailbox<M> {
         }
     }
 
-    /// Puts a message into the mailbox for which the actor itself has arranged: the outcome of its task, its timer. It
-    /// would wait for ever for one that was refused, and there are no more of them than it has begun.
+    /// Queues a message from the actor's own task or timer, even if the mailbox is full: the actor would wait
+    /// for ever for a rejected one. Their number is bounded by the tasks and timers that the actor has
+    /// started.
     pub(super) fn tell_own(&self, message: M) {
-        // One that has stopped waits for nothing; it is on record as a dead letter.
+        // This fails only for an actor that has stopped or is draining; the message is then a dead letter.
         let _ = self
             .channel
             .push(Envelope::new(message, None), CapacityCheck::Always);
     }
 
-    /// Puts a message with a place for the answer into the mailbox and waits for the answer.
-    ///
-    /// # Errors
-    /// [`AskError`]; never later than the deadline.
+    /// Sends a request and waits for the reply, until the deadline at most.
     pub fn ask<T: Send>(
         &self,
         question: impl FnOnce(Reply<T>) -> M,
@@ -234,7 +234,7 @@ impl<M: Message> Mailbox<M> {
     }
 }
 
-/// A message on its way.
+/// A queued message with its metadata.
 pub(super) struct Envelope<M> {
     pub message: M,
     pub trace: Option<TraceContext>,
@@ -255,7 +255,7 @@ impl<M> Envelope<M> {
     }
 }
 
-/// What the runtime itself tells an actor, ahead of all messages.
+/// A message from the runtime itself, which is handled before all queued messages.
 pub(super) enum ControlMessage {
     Snapshot(oneshot::Sender<serde_json::Value>),
     Stop(ExitReason),
@@ -265,19 +265,19 @@ pub(super) enum ControlMessage {
     Crash(crate::testkit::Crash),
 }
 
-/// Whether a mailbox takes messages.
+/// Whether a mailbox accepts messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum MailboxState {
     Open,
-    /// No more, but what is there will be handled.
+    /// New messages are rejected; queued ones are still handled.
     Draining,
     Closed,
 }
 
-/// Whether there is room for a message.
+/// Whether the mailbox's capacity applies to a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum CapacityCheck {
-    /// Not when the mailbox is full.
+    /// The message is rejected if the mailbox is full.
     Bounded,
     Always,
 }
@@ -288,7 +288,7 @@ struct MessageQueue<M> {
     gate: MailboxState,
 }
 
-/// What ractor carries: that there is something to do.
+/// The only message that ractor carries: the actor has work.
 #[derive(Debug)]
 pub(super) struct WakeSignal;
 impl ractor::Message for WakeSignal {}
@@ -297,7 +297,7 @@ impl ractor::Message for WakeSignal {}
 pub(super) enum NextAction<M> {
     Control(ControlMessage),
     Message(Envelope<M>),
-    /// Everything that was to be drained is done.
+    /// The mailbox is draining, and is now empty.
     Drained,
     /// Wait for the next wake-up.
     Nothing,
@@ -308,7 +308,7 @@ pub(super) struct MailboxChannel<M: Message> {
     pub record: ActorRecord,
     pub system: System,
     queue: Mutex<MessageQueue<M>>,
-    /// Whether a wake-up is on its way or the actor is at work, so that none is needed.
+    /// Whether a wake-up is pending or the actor is running. No further wake-up is needed then.
     scheduled: AtomicBool,
     life: ArcSwapOption<ractor::ActorRef<WakeSignal>>,
 }
@@ -354,14 +354,15 @@ impl<M: Message> MailboxChannel<M> {
         }
     }
 
-    /// The next thing to do. After [`NextAction::Nothing`] the actor may go to sleep: whatever comes later wakes it.
+    /// The actor's next action. After [`NextAction::Nothing`] the actor may go idle: any later message wakes
+    /// it.
     pub(super) fn next(&self) -> NextAction<M> {
         loop {
             let next = self.take();
             if !matches!(next, NextAction::Nothing) {
                 return next;
             }
-            // Give up the claim to be awake, then look once more: a message that came in between saw the claim.
+            // Clear the flag, then check again: a sender in between saw the flag set, and sent no wake-up.
             self.scheduled.store(false, Ordering::Release);
             if !self.has_work() || self.scheduled.swap(true, Ordering::AcqRel) {
                 return NextAction::Nothing;
@@ -393,13 +394,13 @@ impl<M: Message> MailboxChannel<M> {
         !queue.controls.is_empty() || (message_due && !self.record.is_suspended())
     }
 
-    /// A new life begins: wake-ups go to it from now on.
+    /// Opens the mailbox for a new incarnation, which gets all wake-ups from now on.
     pub(super) fn attach(&self, life: ractor::ActorRef<WakeSignal>) {
         self.queue.lock().gate = MailboxState::Open;
         self.life.store(Some(Arc::new(life)));
     }
 
-    /// Lets a life that has rebuilt its state begin with what is queued.
+    /// Lets an incarnation that has rebuilt its state begin with the queued messages.
     pub(super) fn begin(&self) {
         self.scheduled.store(false, Ordering::Release);
         self.wake();

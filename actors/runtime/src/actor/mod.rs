@@ -4,12 +4,12 @@
 //!
 //! # Layout
 //! - here: [`Actor`], what an actor implements
-//! - [`mailbox`]: bounded mailboxes, asking with a deadline
-//! - [`context`]: what an actor may do while it works: tasks, timers, stopping
-//! - `cell`: the ractor shell that runs an actor; `record`: what is kept of an actor through all its lives
+//! - [`mailbox`]: bounded mailboxes, requests with a deadline
+//! - [`context`]: an actor's access to the runtime: tasks, timers, stopping
+//! - `cell`: the ractor shell that runs an actor; `record`: an actor's status and metrics, across restarts
 //! - [`supervisor`]: strategies, restart intensity, back-off, escalation
 //! - [`directory`]: every actor of the node: reports, snapshots, commands
-//! - [`system`]: all of it together, one per node
+//! - [`system`]: the state that all actors of a node share
 
 mod cell;
 pub mod context;
@@ -55,7 +55,8 @@ impl Message for NoMessage {
 /// The value itself is the state. Each start creates another one with the factory in its
 /// [`ChildSpec`](super::ChildSpec); what must survive a crash is read back in [`started`](Actor::started).
 ///
-/// Handlers should be short: long work belongs into [`Context::spawn`], whose result comes back as a message.
+/// Handlers should be short: long work belongs in [`Context::spawn_to_self`], whose result comes back as a
+/// message.
 pub trait Actor: Sized + Send + 'static {
     /// The messages that it handles.
     type Message: Message;
@@ -63,23 +64,23 @@ pub trait Actor: Sized + Send + 'static {
     /// Its kind in one lower-case word, as `registry`.
     const KIND: &'static str;
 
-    /// Whether it supervises others. Only the runtime's own supervisor does.
+    /// Whether the actor is a supervisor. Only the runtime's own supervisor sets this.
     const SUPERVISES: bool = false;
 
-    /// Rebuilds the state before the first message. An error counts as a death.
+    /// Rebuilds the state before the first message. An error counts as a crash.
     fn started(&mut self, ctx: &Context<Self>) -> impl Future<Output = Result<(), ActorError>> + Send {
         let _ = ctx;
         async { Ok(()) }
     }
 
-    /// Handles one message. An error or a panic ends this life; the supervisor decides about the next.
+    /// Handles one message. An error or a panic terminates the actor; the supervisor decides on a restart.
     fn handle(
         &mut self,
         message: Self::Message,
         ctx: &Context<Self>,
     ) -> impl Future<Output = Result<(), ActorError>> + Send;
 
-    /// Hears of a child's end. Only supervisors have children.
+    /// Called when a child has exited. Only supervisors have children.
     fn child_ended(
         &mut self,
         child: ChildEnded,
@@ -89,7 +90,7 @@ pub trait Actor: Sized + Send + 'static {
         async { Ok(()) }
     }
 
-    /// Says good-bye; not called after a kill.
+    /// Cleans up after an orderly stop; not called after a kill.
     fn stopped(&mut self, reason: &ExitReason) -> impl Future<Output = ()> + Send {
         let _ = reason;
         async {}
@@ -99,13 +100,13 @@ pub trait Actor: Sized + Send + 'static {
     fn snapshot(&self) -> serde_json::Value;
 }
 
-/// A child's life is over.
+/// A child has exited.
 #[derive(Debug, Clone, Copy)]
 pub struct ChildEnded {
     life: ractor::ActorId,
 }
 
-/// Why a handler gave up.
+/// Why a handler failed.
 #[derive(Debug)]
 pub struct ActorError(Box<dyn std::error::Error + Send + Sync>);
 

@@ -1,4 +1,4 @@
-//! What the runtime keeps of one actor through all its lives.
+//! An actor's status, metrics and history, which survive its restarts.
 
 use std::collections::VecDeque;
 use std::sync::OnceLock;
@@ -18,14 +18,14 @@ use super::supervisor::SupervisorMessage;
 use crate::clock;
 use crate::metrics::Metrics;
 
-/// Exits kept of an actor.
+/// How many exits are retained for each actor.
 const EXITS_MAX: usize = 16;
-/// Handled messages kept of an actor.
+/// How many handled messages are retained for each actor.
 const RECENT_MAX: usize = 32;
 /// The shortest time over which a rate is measured.
 const RATE_OVER: Duration = Duration::from_millis(1_500);
 
-/// Where an actor is between its first start and its last end.
+/// The phase of an actor's life cycle.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ActorPhase {
     Starting,
@@ -43,7 +43,8 @@ struct RecentEntry {
     correlation_id: Option<CorrelationId>,
 }
 
-/// What changes with every message, behind one lock that only the actor and rare onlookers take.
+/// The data that changes with every message. Its lock is rarely contended: only the actor and reports take
+/// it.
 #[derive(Debug, Default)]
 struct MessageStats {
     current: Option<(&'static str, Instant)>,
@@ -59,7 +60,7 @@ struct LifecycleStats {
     last_snapshot: Option<serde_json::Value>,
 }
 
-/// The rate between two reports, so that it costs the actor nothing.
+/// The message rate. It is computed between two reports, so that it costs the actor nothing.
 #[derive(Debug)]
 struct MessageRate {
     at: Instant,
@@ -80,7 +81,7 @@ impl MessageRate {
     }
 }
 
-/// What the runtime keeps of one actor.
+/// The runtime's record of one actor.
 #[derive(Debug)]
 pub struct ActorRecord {
     pub id: ActorId,
@@ -88,7 +89,7 @@ pub struct ActorRecord {
     pub messages_max: u32,
     pub metrics: Metrics,
     pub tasks: AtomicU32,
-    /// Kind and whether it supervises; known once it has been started.
+    /// The actor's kind, and whether it is a supervisor; set at its first start.
     pub kind: OnceLock<(&'static str, bool)>,
     pub supervisor: OnceLock<Mailbox<SupervisorMessage>>,
     suspended: AtomicBool,
@@ -187,7 +188,7 @@ impl ActorRecord {
         });
     }
 
-    /// States why the life that is about to end does so.
+    /// Sets the reason for the coming exit. The first reason wins.
     pub fn will_exit(&self, reason: ExitReason) {
         self.life.lock().pending_exit.get_or_insert(reason);
     }
@@ -196,7 +197,7 @@ impl ActorRecord {
         self.life.lock().pending_exit.clone()
     }
 
-    /// Notes that a life has ended and says why. A life that left no reason was killed.
+    /// Records an exit and returns its reason. An actor that set no reason was killed.
     pub fn exited(&self) -> ExitReason {
         let mut life = self.life.lock();
         let reason = life.pending_exit.take().unwrap_or(ExitReason::Killed);

@@ -63,7 +63,7 @@ impl System {
         &self.shared.traces
     }
 
-    /// What could not be delivered.
+    /// The messages that could not be delivered.
     pub fn dead_letters(&self) -> &DeadLetterBox {
         &self.shared.dead_letters
     }
@@ -72,10 +72,11 @@ impl System {
         ActorId(self.shared.last_actor_id.fetch_add(1, Ordering::Relaxed) + 1)
     }
 
-    /// Runs a future as the first step of a request: all that it causes is traced under its correlation id.
+    /// Runs a future as the first span of a request: all work that it causes is traced under the correlation
+    /// id.
     ///
-    /// `kind` is what took the request in (`http`, `websocket`), `title` what was asked (`POST /api/v1/ask`).
-    /// `outcome_of` tells from the output how the request ended.
+    /// `kind` is the entry point (`http`, `websocket`), and `title` names the request (`POST /api/v1/ask`).
+    /// `outcome_of` derives the span's outcome from the future's output.
     pub async fn trace<F: Future>(
         &self,
         actor: &ActorPath,
@@ -99,9 +100,6 @@ impl System {
     }
 
     /// Starts the supervision tree.
-    ///
-    /// # Errors
-    /// When the root supervisor itself cannot be started.
     pub async fn start(&self, spec: SupervisorSpec) -> Result<Root, ActorError> {
         let mailbox = spec.mailbox();
         let ended = spec.spawn_as_root().await?;
@@ -117,9 +115,9 @@ pub struct Root {
 }
 
 impl Root {
-    /// Waits until the tree has ended and says why.
+    /// Waits until the root supervisor has exited, and returns the reason.
     pub async fn ended(&mut self) -> ExitReason {
-        // The task itself never panics: ractor and the cell catch what actors do.
+        // The task itself never panics: ractor and the cell catch the actors' panics.
         let _ = (&mut self.ended).await;
         let channel = self.mailbox.channel();
         let reason = channel.record.exited();

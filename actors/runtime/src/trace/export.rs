@@ -1,8 +1,8 @@
-//! Spans that leave the node: what an exporter gets, and which traces it gets.
+//! The export of spans: what an exporter receives, and which traces are sampled.
 //!
-//! The decision is made once, where a trace begins, and travels in the lowest bit of each span ID
-//! ([`SpanId::is_sampled`](troupe_protocol::id::SpanId::is_sampled)). So all actors of all nodes agree, and messages between
-//! nodes need no further field.
+//! The sampling decision is made once, where a trace begins, and travels in the lowest bit of each span ID
+//! ([`SpanId::is_sampled`](troupe_protocol::id::SpanId::is_sampled)). So all actors of all nodes agree, and
+//! messages between nodes need no further field.
 
 use std::borrow::Cow;
 use std::fmt::Debug;
@@ -24,20 +24,20 @@ pub trait SpanExporter: Debug + Send + Sync + 'static {
 pub struct FinishedSpan {
     pub correlation_id: CorrelationId,
     pub span: SpanId,
-    /// The step that caused it; nothing for the first of a trace.
+    /// The parent span; `None` for the root of a trace.
     pub parent: Option<SpanId>,
     pub actor: ActorPath,
-    /// The kind of actor, or what took the request in, such as `http`.
+    /// The kind of actor, or the request's entry point, such as `http`.
     pub kind: &'static str,
     pub message: Cow<'static, str>,
     /// When the message was put into the mailbox, in nanoseconds since 1970.
     pub queued_at_unix_ns: u64,
-    /// How long it waited there.
+    /// The time in the mailbox.
     pub waited_us: u64,
-    /// How long it was handled.
+    /// The time in the handler.
     pub handled_us: u64,
     pub outcome: Outcome,
-    /// What the step has [said about itself](super::TraceStore::annotate).
+    /// The attributes that were set with [`annotate`](super::TraceStore::annotate).
     pub attributes: Vec<(&'static str, AttributeValue)>,
 }
 

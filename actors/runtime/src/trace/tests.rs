@@ -45,7 +45,7 @@ async fn the_decision_on_the_export_holds_for_the_whole_trace() {
             .end(Outcome::Done);
         drop(first);
     }
-    // A caller's span ID may have any lowest bit: its flags count.
+    // A caller's span ID may have any lowest bit: the flags of its `traceparent` decide.
     let parent = TraceParent::parse("00-00000000000000000000000000000003-b7ad6b7169203331-00");
     let below_unsampled = async {
         let cause = current().unwrap();

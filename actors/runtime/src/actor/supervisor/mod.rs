@@ -1,8 +1,9 @@
-//! Supervisors start actors, and start them again when they fail.
+//! Supervisors start actors, and restart them when they fail.
 //!
-//! `state` decides, `spec` describes what a supervisor starts; here the decisions are carried out. A supervisor is
-//! an actor like any other, so it is seen in the console and supervised itself. A child that dies more often than the
-//! restart intensity allows takes its supervisor with it, up to the root, whose end ends the node.
+//! `state` decides, `spec` describes what a supervisor starts, and this module carries out the decisions. A
+//! supervisor is an actor like any other, so it appears in the console and is itself supervised. If the
+//! restarts of its children exceed the restart intensity, the supervisor exits, and so escalates the failure.
+//! When the root supervisor exits, the node stops.
 
 mod spec;
 mod state;
@@ -31,13 +32,13 @@ pub use state::{RestartIntensity, RestartPolicy, RestartStrategy};
 
 /// Messages to a supervisor.
 pub enum SupervisorMessage {
-    /// Start a child and remember it.
+    /// Add a child and start it.
     StartChild(Box<ChildSpec>, Reply<Result<(), StartChildError>>),
-    /// Stop a child and forget it; answers whether there was one.
+    /// Stop a child and remove it; replies whether the child existed.
     StopChild(ActorPath, Reply<bool>),
-    /// The wait before a restart is over.
+    /// The back-off before a restart has elapsed.
     RestartDue(Vec<ActorPath>),
-    /// Start a child again that an operator had drained.
+    /// Restart a child that an operator has drained.
     StartAgain(ActorPath),
 }
 
@@ -55,10 +56,10 @@ impl Message for SupervisorMessage {
 /// Why a child was not started.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum StartChildError {
-    /// There is one at this path already.
+    /// A child with this path already exists.
     #[error("component {0} is already running")]
     AlreadyRunning(ActorPath),
-    /// It failed before it began.
+    /// The child could not be spawned.
     #[error("component {path} did not start ({error})")]
     Failed { path: ActorPath, error: String },
     /// The supervisor did not answer.
@@ -82,15 +83,13 @@ pub struct SupervisorHandle {
 }
 
 impl SupervisorHandle {
-    /// The supervisor's path, under which its children's paths lie.
+    /// The supervisor's path, which is the parent of its children's paths.
     pub fn path(&self) -> &ActorPath {
         self.mailbox.path()
     }
 
-    /// Starts a child. It has not necessarily rebuilt its state yet when this returns; messages to it wait.
-    ///
-    /// # Errors
-    /// [`StartChildError`].
+    /// Starts a child. The child may still be rebuilding its state when this returns; its messages are
+    /// queued.
     pub async fn start_child(&self, child: ChildSpec, deadline: Deadline) -> Result<(), StartChildError> {
         self.mailbox
             .ask(
@@ -100,13 +99,13 @@ impl SupervisorHandle {
             .await?
     }
 
-    /// Stops a child and forgets it. Answers whether there was one: there is none when the supervisor itself has stopped.
+    /// Stops a child and removes it. Returns whether the child existed; a stopped supervisor has no children.
     ///
     /// # Errors
     /// [`AskError`]; the child may still be stopped.
     pub async fn stop_child(&self, path: &ActorPath, deadline: Deadline) -> Result<bool, AskError> {
         let stopped = match self.ask_to_stop(path, deadline).await {
-            // The child has ended meanwhile, or is being restarted.
+            // The supervisor has exited meanwhile, or is being restarted.
             Err(AskError::NoReply { .. }) => self.ask_to_stop(path, deadline).await,
             stopped => stopped,
         };
@@ -169,7 +168,7 @@ impl Actor for Supervisor {
             .running
             .iter()
             .find(|(_, running)| running.life.get_id() == ended.life);
-        // A child that this supervisor stopped itself is not among the running any more.
+        // A child that this supervisor stopped itself has already been removed from `running`.
         if let Some(path) = path.map(|(path, _)| path.clone()) {
             self.running.remove(&path);
             self.decide(&path, ctx).await;
@@ -297,7 +296,7 @@ impl Supervisor {
         child.close();
     }
 
-    /// Ends a child if it runs: after the message in hand, or, when that takes too long, in the middle of it.
+    /// Stops a child if it runs: after its current message, or with a kill if that takes too long.
     async fn stop(&mut self, child: &ChildSpec) {
         if let Some(running) = self.running.remove(child.path()) {
             end(child, running).await;
@@ -352,7 +351,7 @@ async fn end(child: &ChildSpec, RunningChild { life, mut ended }: RunningChild) 
     child.record().exited();
 }
 
-/// How long a killed child may take to be gone: it may be inside code that does not yield.
+/// How long to wait for a killed child to exit: it may be inside code that does not yield.
 const KILL_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl ChildSpec {

@@ -22,13 +22,13 @@ use crate::actor::{Actor, ActorError};
 /// Default time for a child to finish its current message when it is stopped.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// A life that has begun.
+/// A spawned incarnation of an actor.
 pub(crate) struct SpawnedActor {
     pub life: ractor::ActorCell,
     pub ended: JoinHandle<()>,
 }
 
-/// How to start a child, as often as it takes.
+/// How to start and restart a child.
 #[derive(Clone)]
 pub struct ChildSpec {
     pub(super) port: Arc<dyn AnyActor>,
@@ -47,7 +47,8 @@ impl std::fmt::Debug for ChildSpec {
 }
 
 impl ChildSpec {
-    /// An actor behind this mailbox. The factory creates it at each start; a permanent child unless stated.
+    /// An actor with this mailbox. The factory creates it at each start. The default restart policy is
+    /// [`RestartPolicy::Permanent`].
     pub fn actor<A: Actor>(
         mailbox: Mailbox<A::Message>,
         factory: impl Fn() -> A + Send + Sync + 'static,
@@ -67,11 +68,11 @@ impl ChildSpec {
     /// A supervisor with its own children.
     pub fn supervisor(spec: SupervisorSpec) -> Self {
         let SupervisorSpec { mailbox, shared } = spec;
-        // It may have many children to stop, one after the other.
+        // A supervisor may have many children to stop, one after the other.
         Self::actor(mailbox, move || Supervisor::new(Arc::clone(&shared))).stop_within(STOP_TIMEOUT * 6)
     }
 
-    /// When it is started again.
+    /// Sets when the child is restarted.
     #[must_use]
     pub fn restart(mut self, restart: RestartPolicy) -> Self {
         self.restart = restart;
@@ -85,7 +86,7 @@ impl ChildSpec {
         self
     }
 
-    /// Where it stands in the tree.
+    /// The child's path in the supervision tree.
     pub fn path(&self) -> &ActorPath {
         &self.record().path
     }
@@ -129,7 +130,7 @@ fn spawn_cell(
     })
 }
 
-/// What all lives of a supervisor have in common: children started while it runs outlive its own restart.
+/// The state that survives a supervisor's restart, including the children that were added while it ran.
 pub(super) struct SupervisorContext {
     pub strategy: RestartStrategy,
     pub intensity: RestartIntensity,
@@ -166,38 +167,39 @@ impl SupervisorSpec {
         }
     }
 
-    /// Whose lives hang together.
+    /// Sets which children are restarted together.
     #[must_use]
     pub fn strategy(self, strategy: RestartStrategy) -> Self {
         self.with(|shared| shared.strategy = strategy)
     }
 
-    /// How many restarts it bears.
+    /// Sets the limit on restarts.
     #[must_use]
     pub fn intensity(self, intensity: RestartIntensity) -> Self {
         self.with(|shared| shared.intensity = intensity)
     }
 
-    /// How long it waits before a restart.
+    /// Sets the delay before a restart.
     #[must_use]
     pub fn backoff(self, backoff: Backoff) -> Self {
         self.with(|shared| shared.backoff = backoff)
     }
 
-    /// Stops all children at the same time when it stops itself: none needs another, and each may take a while.
+    /// Makes the supervisor stop all children concurrently when it stops. For children that are independent,
+    /// and may each be slow to stop.
     #[must_use]
     pub fn stops_together(self) -> Self {
         self.with(|shared| shared.stops_together = true)
     }
 
-    /// One more child, started after those before it and stopped before them.
+    /// Adds a child. Children start in the order in which they were added, and stop in reverse order.
     #[must_use]
     pub fn child(self, child: ChildSpec) -> Self {
         self.shared.children.lock().push(child);
         self
     }
 
-    /// With which children are started and stopped while the supervisor runs.
+    /// A handle that starts and stops children while the supervisor runs.
     pub fn handle(&self) -> SupervisorHandle {
         SupervisorHandle {
             mailbox: self.mailbox.clone(),

@@ -1,4 +1,4 @@
-//! What a supervisor decides when a child ends. Pure: the time and the dice are given.
+//! What a supervisor decides when a child exits. Pure: the caller passes the time and the random jitter.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -8,39 +8,40 @@ use troupe_protocol::id::ActorPath;
 use troupe_protocol::observe::ExitReason;
 use troupe_protocol::retry::Backoff;
 
-/// Whose lives hang together.
+/// Which children are restarted together, as in Erlang/OTP.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RestartStrategy {
-    /// Only the child that ended is started again.
+    /// Only the child that exited is restarted.
     OneForOne,
-    /// All children are stopped and started again.
+    /// All children are restarted.
     OneForAll,
-    /// The child that ended and those started after it are stopped and started again.
+    /// The child that exited and the children started after it are restarted.
     RestForOne,
 }
 
-/// When a child is started again.
+/// When a child is restarted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RestartPolicy {
-    /// Whenever it ends.
+    /// After every exit.
     Permanent,
-    /// When it did not end by its own will.
+    /// Only after an abnormal exit.
     Transient,
     /// Never.
     Temporary,
 }
 
-/// How many restarts a supervisor bears before it gives up.
+/// How many restarts a supervisor allows before it exits and escalates the failure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RestartIntensity {
-    /// One more within the time below is too many.
+    /// The maximum number of restarts in the window.
     pub restarts_max: u32,
-    /// The time that counts.
+    /// The length of the sliding window.
     pub within: Duration,
 }
 
 impl RestartIntensity {
-    /// For children whose misfortunes say nothing about the node, such as conversations: never give up.
+    /// Never escalates. For children whose failures do not indicate a fault of the node, such as
+    /// conversations.
     pub const UNLIMITED: Self = Self {
         restarts_max: u32::MAX,
         within: Duration::from_secs(1),
@@ -56,13 +57,13 @@ impl Default for RestartIntensity {
     }
 }
 
-/// The default pauses before restarts.
+/// The default back-off before restarts.
 pub(super) const RESTART_BACKOFF: Backoff = Backoff {
     first: Duration::from_millis(20),
     max: Duration::from_secs(10),
 };
 
-/// Deaths longer ago than this do not lengthen the wait.
+/// A child's back-off is reset after this time without a failure.
 const BACKOFF_FORGIVEN_AFTER: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
@@ -83,20 +84,20 @@ pub struct SupervisorState {
     restarts: VecDeque<Instant>,
 }
 
-/// What is to be done about an end.
+/// The supervisor's reaction to a child's exit.
 #[derive(Debug, PartialEq, Eq)]
 pub enum RestartDecision {
-    /// Start these again, in this order, after the wait; stop the others among them first, in reverse.
+    /// Stop those of these children that still run, in reverse order; then start all after the back-off.
     Restart {
-        /// In the order of their start.
+        /// In start order.
         children: Vec<ActorPath>,
         after: Duration,
     },
-    /// The child's work is done: forget it.
+    /// The child needs no restart: remove it.
     Forget,
-    /// An operator ended it: leave it, but remember it.
+    /// An operator drained the child: leave it stopped, but keep its spec.
     Leave,
-    /// Too many restarts: stop everything and end with this reason.
+    /// The restart intensity is exceeded: stop all children, and exit with this reason.
     GiveUp(ExitReason),
 }
 
@@ -133,7 +134,7 @@ impl SupervisorState {
         self.restarts.len()
     }
 
-    /// What to do now that a child has ended; `dice` is in `0.0..1.0`.
+    /// Decides on a child's exit. `dice` is a random number in `0.0..1.0`, for the back-off's jitter.
     pub fn child_ended(
         &mut self,
         path: &ActorPath,
@@ -161,7 +162,7 @@ impl SupervisorState {
         } else {
             self.backoff_of(index, now, dice)
         };
-        // What an operator asks for is no misfortune, so it does not count.
+        // A restart that an operator requests is no failure, so it does not count towards the intensity.
         if !requested && self.is_too_much(now) {
             let reason = Box::new(reason.clone());
             return RestartDecision::GiveUp(ExitReason::RestartIntensityExceeded {

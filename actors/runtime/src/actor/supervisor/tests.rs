@@ -1,4 +1,4 @@
-//! Supervisors, mailboxes and observation at work, on real actors.
+//! Tests of supervisors, mailboxes and observation, on real actors.
 #![allow(clippy::unwrap_used)]
 
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use super::*;
 use crate::testkit::{Crash, PATIENCE, crash, eventually, soon, start};
 use crate::{Root, SendError, System, SystemConfig};
 
-/// Counts; how far it got survives its lives only in `total`.
+/// A counter. Only `total` survives its restarts.
 struct Counter {
     total: Arc<AtomicU32>,
     count: u32,
@@ -182,7 +182,8 @@ async fn a_crash_fails_the_pending_request_at_once() {
     eventually(PATIENCE, || status_of(&system, &counter) == ActorStatus::Busy)
         .await
         .unwrap();
-    // The question waits behind the message in hand, so it survives the kill and is answered by the next life.
+    // The request is queued behind the current message, so it survives the kill and is answered after the
+    // restart.
     system.directory().command(id, ActorCommand::Kill).unwrap();
     assert_eq!(question.await, Ok(0));
     let exits = system.directory().detail(id, soon()).await.unwrap().exits;
@@ -325,7 +326,7 @@ async fn suspended_messages_wait_and_drained_ones_are_finished() {
     eventually(PATIENCE, || status_of(&system, &counter) == ActorStatus::Stopped)
         .await
         .unwrap();
-    // The expired question was not put to the actor any more.
+    // The expired request was not delivered to the actor.
     assert_eq!(
         system.dead_letters().read().items[0].reason,
         DeadLetterReason::Expired
