@@ -6,14 +6,14 @@ mod crash;
 
 use std::collections::VecDeque;
 use std::sync::OnceLock;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 use secrecy::{ExposeSecret, SecretString};
 use troupe_protocol::upstream::{LogLine, LogSource};
 use troupe_runtime::clock;
 use troupe_sandbox::Refusal;
-use troupe_secrets::sensitive::{self, LineMasker};
+use troupe_secrets::sensitive::{self, CredentialMasker, LineMasker, SECRET_BYTES_MIN};
 
 use crate::crash::{SEARCHED_LINES_MAX, explanation, missing_variable};
 
@@ -28,8 +28,6 @@ const COPIED_LINES_MAX: usize = 50;
 const COPIED_BYTES_MAX: usize = 12 * 1024;
 /// Maximum number of refusals per log; the oldest is removed first.
 const REFUSALS_MAX: usize = 16;
-/// Minimum length of secrets to redact: shorter ones would match ordinary words.
-const REDACTED_SECRET_BYTES_MIN: usize = 6;
 
 /// Number of tokens that one log redacts: the current one and its predecessors.
 const TOKENS_MAX: usize = 4;
@@ -42,8 +40,12 @@ pub struct LogRing {
     lines: Mutex<VecDeque<LogLine>>,
     /// The identity of the only principal who may read a private log.
     owner: OnceLock<String>,
-    /// Those of the latest connection come first.
+    /// All values of the server's variables and headers. Those of the latest connection come first.
     secrets: Mutex<Vec<SecretString>>,
+    /// What callers must not see either, in the same order.
+    credentials: Mutex<Vec<SecretString>>,
+    /// Whether there are credentials or tokens. Each call reads this, so it takes no lock.
+    has_credentials: AtomicBool,
     /// Total number of lines so far.
     pushed: AtomicU64,
     /// Its value when the present phase began.
@@ -73,40 +75,60 @@ impl LogRing {
 
     /// Redacts the values of a new connection in all further lines.
     pub fn redact(&self, secrets: impl IntoIterator<Item = SecretString>) {
-        let long_enough = |secret: &SecretString| secret.expose_secret().len() >= REDACTED_SECRET_BYTES_MIN;
-        let mut new: Vec<SecretString> = secrets.into_iter().filter(long_enough).collect();
-        let mut known = self.secrets.lock();
-        known.retain(|known| new.iter().all(|new| new.expose_secret() != known.expose_secret()));
-        new.extend(known.drain(..).take(EARLIER_SECRETS_MAX));
-        *known = new;
+        let long_enough = |secret: &SecretString| secret.expose_secret().len() >= SECRET_BYTES_MIN;
+        put_first(
+            &mut self.secrets.lock(),
+            secrets.into_iter().filter(long_enough).collect(),
+        );
+    }
+
+    /// Masks the credentials of a new connection, in further lines and for callers.
+    pub fn redact_credentials(&self, credentials: Vec<SecretString>) {
+        self.has_credentials
+            .fetch_or(!credentials.is_empty(), Ordering::Release);
+        put_first(&mut self.credentials.lock(), credentials);
     }
 
     /// Redacts another token. The oldest tokens are no longer redacted, because they have expired.
     pub fn redact_also(&self, token: SecretString) {
         let mut tokens = self.tokens.lock();
         let is_known = |known: &SecretString| known.expose_secret() == token.expose_secret();
-        if token.expose_secret().len() < REDACTED_SECRET_BYTES_MIN || tokens.iter().any(is_known) {
+        if tokens.iter().any(is_known) {
             return;
         }
         if tokens.len() == TOKENS_MAX {
             tokens.pop_front();
         }
         tokens.push_back(token);
+        self.has_credentials.store(true, Ordering::Release);
     }
 
-    /// The text without the server's secrets.
-    pub fn clean(&self, text: &str) -> String {
-        let secrets = self.secrets.lock();
+    pub fn has_credentials(&self) -> bool {
+        self.has_credentials.load(Ordering::Acquire)
+    }
+
+    /// The masker of the server's present credentials and tokens.
+    pub fn credential_masker(&self) -> CredentialMasker {
+        let credentials = self.credentials.lock();
         let tokens = self.tokens.lock();
-        let all = secrets
-            .iter()
-            .chain(tokens.iter())
-            .map(ExposeSecret::expose_secret);
-        let mut found: Vec<&str> = all.filter(|secret| text.contains(*secret)).collect();
-        // The longest first: one may be a part of another.
-        found.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
-        let replace = |text: String, secret: &str| text.replace(secret, "[secret]");
-        found.into_iter().fold(text.to_owned(), replace)
+        CredentialMasker::new(
+            credentials
+                .iter()
+                .chain(tokens.iter())
+                .map(ExposeSecret::expose_secret),
+        )
+    }
+
+    /// A message of the server without its credentials. Ordinary values, such as a time zone, stay.
+    pub fn mask_credentials(&self, text: &str) -> String {
+        self.credential_masker().message(text, [])
+    }
+
+    /// The text without the server's credentials, and without any value of its variables and headers.
+    pub fn clean(&self, text: &str) -> String {
+        let masker = self.credential_masker();
+        let secrets = self.secrets.lock();
+        masker.message(text, secrets.iter().map(ExposeSecret::expose_secret))
     }
 
     pub fn push(&self, source: LogSource, level: Option<String>, text: &str) {
@@ -264,6 +286,13 @@ impl LogRing {
         words.reverse();
         read(&words)
     }
+}
+
+/// Puts the values of a new connection before the latest ones of earlier connections.
+fn put_first(known: &mut Vec<SecretString>, mut new: Vec<SecretString>) {
+    known.retain(|known| new.iter().all(|new| new.expose_secret() != known.expose_secret()));
+    new.extend(known.drain(..).take(EARLIER_SECRETS_MAX));
+    *known = new;
 }
 
 #[cfg(test)]

@@ -34,6 +34,18 @@ impl DecodedText {
         Some(Self { text, layers })
     }
 
+    /// The text after each layer that [`Self::of`] removes.
+    pub fn layers(text: &str) -> impl Iterator<Item = Self> {
+        let decode = |text: &str, outer: &[Vec<(usize, usize)>]| {
+            let (text, offsets) = decode_layer(text)?;
+            let mut layers = outer.to_vec();
+            layers.push(offsets);
+            Some(Self { text, layers })
+        };
+        std::iter::successors(decode(text, &[]), move |outer| decode(&outer.text, &outer.layers))
+            .take(LAYERS_MAX)
+    }
+
     /// The range of the original text that became this range.
     pub fn origin(&self, range: Range<usize>) -> Range<usize> {
         let origin = |at: usize| {

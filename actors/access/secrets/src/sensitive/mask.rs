@@ -19,6 +19,8 @@ use super::{decode, personal};
 
 /// How the text begins that a guard puts in the place of sensitive data.
 pub const MASK_PREFIX: &str = "[masked ";
+/// Stands for a secret in logs and in what a server says.
+pub(super) const MASKED_SECRET: &str = "[secret]";
 
 /// JSON and files in strings of JSON are searched as such to this depth, and below it as texts.
 const DEPTH_MAX: usize = 4;
@@ -123,7 +125,7 @@ impl<'a> Masker<'a> {
     fn mask(&self, data: SensitiveData) -> String {
         match self.purpose {
             MaskPurpose::Guard(_) => format!("{MASK_PREFIX}{data}]"),
-            MaskPurpose::Log => "[secret]".to_owned(),
+            MaskPurpose::Log => MASKED_SECRET.to_owned(),
             MaskPurpose::Record => "[masked]".to_owned(),
         }
     }
@@ -308,7 +310,7 @@ fn with_edits(json: &str, edits: BTreeMap<usize, (usize, String)>) -> Option<Str
 }
 
 /// Where the string ends that begins here, with its quotation mark.
-fn end_of_string(bytes: &[u8], start: usize) -> usize {
+pub(super) fn end_of_string(bytes: &[u8], start: usize) -> usize {
     let mut at = start + 1;
     while let Some(byte) = bytes.get(at) {
         match byte {
@@ -321,7 +323,7 @@ fn end_of_string(bytes: &[u8], start: usize) -> usize {
 }
 
 /// The text of a JSON string. A string with half of a surrogate pair is searched with its escapes.
-fn text_of(literal: &str) -> Cow<'_, str> {
+pub(super) fn text_of(literal: &str) -> Cow<'_, str> {
     let inner = literal.get(1..literal.len() - 1).unwrap_or_default();
     let decoded = inner.contains('\\').then(|| serde_json::from_str(literal).ok());
     decoded.flatten().map_or(Cow::Borrowed(inner), Cow::Owned)

@@ -11,13 +11,16 @@
 //! - `formats`, `named`: secrets; `personal`: e-mail addresses, card and account numbers
 //! - `mask`: masking of texts and JSON; `lines`: of output that comes line by line; `schema`: JSON Schemas that masked values fit
 //! - `settings`: masking of the cluster's own settings
+//! - `given`: which values of a server are credentials; `repeated`: masking of them in what the server says
 
 mod decode;
 mod formats;
+mod given;
 mod lines;
 mod mask;
 mod named;
 mod personal;
+mod repeated;
 mod schema;
 mod settings;
 #[cfg(test)]
@@ -30,8 +33,10 @@ use regex::bytes::{Regex, RegexBuilder};
 use troupe_protocol::guard::SensitiveData;
 
 use decode::DecodedText;
+pub use given::GivenCredentials;
 pub use lines::LineMasker;
 pub use mask::{MASK_PREFIX, MaskFindings, MaskPurpose, Masker, uri_tag};
+pub use repeated::{CredentialMasker, SECRET_BYTES_MIN, TextKind};
 pub use schema::admit_masks;
 pub use settings::{MASKED_CREDENTIAL, without_credentials};
 

@@ -19,7 +19,7 @@ const SHORT_TOKENS: &str = "auth creds jwt bearer";
 const ORDINARY_KINDS: &str = "page paging pagination next previous prev continuation cursor sync delta resume progress \
     public pub publishable primary foreign unique sort partition row cache object idempotency dedup issue project";
 /// Last words of names of facts about a secret.
-const FACTS: &str =
+pub(super) const FACTS: &str =
     "id uid uuid name type url uri endpoint path file version address arn ref hash fingerprint at";
 /// Values in code and schemas.
 const KEYWORDS: &str = "true false yes off null nil none undefined any int str string text bytes bool boolean number varchar required optional \
@@ -62,7 +62,7 @@ pub(super) enum NameHint {
     Certain,
 }
 
-fn has(list: &str, word: &str) -> bool {
+pub(super) fn has(list: &str, word: &str) -> bool {
     list.split(' ').any(|known| known == word)
 }
 
@@ -70,6 +70,11 @@ fn has(list: &str, word: &str) -> bool {
 fn words(name: &str) -> impl Iterator<Item = &[u8]> {
     let parts = name.as_bytes().split(|byte| b"_-./: ".contains(byte));
     parts.flat_map(|part| part.chunk_by(|a, b| a.is_ascii_uppercase() || !b.is_ascii_uppercase()))
+}
+
+/// The last word of a name, in lower case.
+pub(super) fn last_word(name: &str) -> String {
+    String::from_utf8_lossy(words(name).last().unwrap_or_default()).to_ascii_lowercase()
 }
 
 /// The number of words in an identifier or path; 0 if the text is something else.

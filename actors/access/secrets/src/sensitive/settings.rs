@@ -23,11 +23,11 @@ const PUBLIC_FIELDS: [&str; 5] = [
 type Pattern = LazyLock<Option<Regex>>;
 
 static REFERENCE: Pattern = LazyLock::new(|| Regex::new(r"\$\{secret:[^}]*\}").ok());
-static ARGUMENT: Pattern =
+pub(super) static ARGUMENT: Pattern =
     LazyLock::new(|| Regex::new(r"^(?<before>(?<name>[\w.-]+)(?:=|: ?))(?<value>.+)").ok());
-static QUERY: Pattern =
+pub(super) static QUERY: Pattern =
     LazyLock::new(|| Regex::new(r#"(?<before>[?&](?<name>[\w.-]+)=)(?<value>[^&#\s"`]+)"#).ok());
-static PASSWORD: Pattern =
+pub(super) static PASSWORD: Pattern =
     LazyLock::new(|| Regex::new(r"(?<before>://[^/:@\s]*:)(?<value>[^/\s]+)(?<after>@)").ok());
 
 /// A value with [`MASKED_CREDENTIAL`] in place of each credential. `field` is its name or dotted path, or empty. Only texts change.

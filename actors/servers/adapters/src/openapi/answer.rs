@@ -1,19 +1,16 @@
 //! A response as the result of a tool.
 //!
 //! A second text has the headers that the operation declares, `Location`, `Link` and the usual ones for paging. JSON
-//! that is no object is in `structuredContent.result`.
+//! that is no object is in `structuredContent.result`. The connection masks credentials in the result.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use reqwest::Response;
 use reqwest::header::{CONTENT_TYPE, LOCATION};
-use secrecy::ExposeSecret;
 use serde_json::{Value, json};
 use troupe_outbound::content_coding;
 use troupe_protocol::{media_type::essence, text::decode_body};
 
-use super::request::encoded;
-use super::security::Credential;
 use super::tool::is_text;
 
 /// Headers that name a new resource, further pages or a pause. Few documents declare them.
@@ -40,12 +37,7 @@ const HIDDEN_HEADERS: [&str; 5] = [
 
 /// Reads the response, with the usual and the `declared` headers. Refusals and responses that are too large are results too, with
 /// `isError`.
-pub(super) async fn result_of(
-    response: Response,
-    bytes_max: usize,
-    declared: &[String],
-    credentials: &[&Credential],
-) -> Value {
+pub(super) async fn result_of(response: Response, bytes_max: usize, declared: &[String]) -> Value {
     let is_shown = |name: &str| {
         (USUAL_HEADERS.contains(&name) || declared.iter().any(|declared| declared == name))
             && !HIDDEN_HEADERS.contains(&name)
@@ -54,42 +46,16 @@ pub(super) async fn result_of(
         .headers()
         .iter()
         .filter(|(name, _)| is_shown(name.as_str()) && !response.status().is_redirection());
-    // The link to the next page repeats the query.
     let lines: Vec<String> = shown
         .map(|(name, value)| format!("{name}: {}", String::from_utf8_lossy(value.as_bytes())))
-        .map(|line| without_credentials(line, credentials))
         .collect();
     let mut result = result_of_body(response, bytes_max, &lines).await;
-    if result["isError"] == true
-        && let Value::String(text) = &mut result["content"][0]["text"]
-    {
-        // Services repeat the credentials that they reject.
-        *text = without_credentials(std::mem::take(text), credentials);
-    }
     if let Some(content) = result["content"].as_array_mut()
         && !lines.is_empty()
     {
         content.push(text_block(&lines.join("\n")));
     }
     result
-}
-
-fn without_credentials(mut text: String, credentials: &[&Credential]) -> String {
-    for credential in credentials {
-        let value = credential.value.expose_secret();
-        let secret = value.strip_prefix("Bearer ").unwrap_or(value);
-        if secret.is_empty() {
-            continue;
-        }
-        for form in [
-            secret.to_owned(),
-            encoded(secret),
-            url::form_urlencoded::byte_serialize(secret.as_bytes()).collect(),
-        ] {
-            text = text.replace(&form, "[secret]");
-        }
-    }
-    text
 }
 
 /// Begins the text of a failed operation.

@@ -240,13 +240,7 @@ impl OpenApiServer {
             }
         };
         let is_refused = matches!(response.status().as_u16(), 401 | 403);
-        let mut result = result_of(
-            response,
-            self.result_bytes_max,
-            &operation.response_headers,
-            &credentials,
-        )
-        .await;
+        let mut result = result_of(response, self.result_bytes_max, &operation.response_headers).await;
         if is_refused && self.bearer.is_none() && !missing.is_empty() {
             let advice = format!(
                 "the server has no credential for the security scheme `{}`. An administrator can set the \

@@ -92,6 +92,7 @@ pub(in crate::upstream) async fn connect(
         .secrets()
         .filter(|secret| !is_permission(secret.expose_secret()));
     log.redact(secrets.chain(inherited_passwords()));
+    log.redact_credentials(endpoint.credentials());
     if let Some(bearer) = endpoint.bearer() {
         bearer.redact_in(log);
     }
@@ -169,6 +170,7 @@ async fn connect_once(
         connection
             .pass_headers
             .clone_from(&dependencies.options.pass_headers);
+        connection.masks_results = matches!(endpoint, ResolvedEndpoint::OpenApi { .. });
         dependencies.startup.installed();
         // Many servers load their libraries only after the handshake.
         if connection
@@ -332,7 +334,9 @@ async fn try_connect(
                 .map_err(|failure| fatal(failure.into()))?;
             Ok(connected_locally(server, connection_context))
         }
-        ResolvedEndpoint::Grpc { descriptors, access } => {
+        ResolvedEndpoint::Grpc {
+            descriptors, access, ..
+        } => {
             let server = connect_grpc(descriptors.as_deref(), access, dependencies)
                 .await
                 .map_err(|failure| fatal(failure.into()))?;

@@ -11,7 +11,7 @@ use serde_json::value::to_raw_value;
 use tokio_util::task::AbortOnDropHandle;
 use troupe_outbound::caller_name::CallerHeaders;
 use troupe_outbound::{BuiltinServer, LocalCall};
-use troupe_policy::{CALLS, is_tool_error};
+use troupe_policy::CALLS;
 use troupe_processes::confined::SecretExposure;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{ClientCapabilities, Era, method};
@@ -25,7 +25,7 @@ use super::dormant::RecordedHandshake;
 use super::http::{HttpLink, MirroredArgument, SseLink};
 use super::stdio::StdioLink;
 use super::stdio::sandboxed::InstallConfirmation;
-use super::{builtin, http};
+use super::{builtin, credentials, http};
 use crate::upstream::failure::TransportFailure;
 use crate::upstream::in_flight::{CallTable, NewCall, next_call_id};
 use troupe_protocol::mcp::frame;
@@ -53,6 +53,8 @@ pub(in crate::upstream) struct Connection {
     pub has_caller_placeholder: bool,
     /// The names of the client's headers that the server gets.
     pub pass_headers: Vec<String>,
+    /// Whether credentials are also masked in successful results: a service's link to its next page repeats the query.
+    pub masks_results: bool,
     link: TransportLink,
     dialect: Dialect,
     /// The `subscriptions/listen` request for resources at a modern server over stdio.
@@ -118,6 +120,7 @@ impl Connection {
             info: Arc::new(info),
             has_caller_placeholder: false,
             pass_headers: Vec::new(),
+            masks_results: false,
             link,
             dialect,
             resources: Mutex::default(),
@@ -139,14 +142,7 @@ impl Connection {
         let _in_flight = InFlight::new(&self.calls_in_flight);
         if let TransportLink::Local(server) = &self.link {
             let answered = boxed(|| self.call_local(&**server, call)).await;
-            return match answered {
-                // A service's error may repeat the headers that it got.
-                Ok(RawReply::Result(result)) if is_tool_error(&result) => self
-                    .connection_context
-                    .without_secrets(&result)
-                    .map(RawReply::Result),
-                answered => answered.map_err(|failure| failure.redacted(&self.connection_context.log)),
-            };
+            return self.masked(call.method, answered);
         }
         if self.is_process() && CALLS.contains(&call.method) {
             self.connection_context
@@ -192,7 +188,20 @@ impl Connection {
                 .await
             }
         };
-        answered.map_err(|failure| failure.redacted(&self.connection_context.log))
+        self.masked(call.method, answered)
+    }
+
+    /// The outcome of a request without the server's credentials.
+    fn masked(
+        &self,
+        method: &str,
+        answered: Result<RawReply, TransportFailure>,
+    ) -> Result<RawReply, TransportFailure> {
+        let log = &self.connection_context.log;
+        match answered {
+            Ok(reply) => Ok(credentials::masked_reply(log, method, reply, self.masks_results)),
+            Err(failure) => Err(failure.redacted(log)),
+        }
     }
 
     /// Makes a request of Troupe itself, past the retries and the circuit breaker.

@@ -5,7 +5,6 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
-use serde_json::value::RawValue;
 use tokio::sync::{Notify, oneshot};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -15,6 +14,7 @@ use troupe_protocol::upstream::LogSource;
 
 use super::answer_id;
 use super::answer_id::END_BYTES;
+use super::credentials::deliver_masked;
 use super::flood::{NOTIFICATIONS_PER_SECOND_MAX, NotificationLimiter, RateDecision};
 use super::forbidden::ForbiddenRequests;
 use super::incoming::{IncomingAction, decide};
@@ -136,7 +136,7 @@ impl ConnectionContext {
             IncomingAction::Response(id) => return self.received_reply(id, reply_of(message)?),
             IncomingAction::Progress(id) => {
                 self.has_responded.store(true, Ordering::Relaxed);
-                self.calls.progress(id, message);
+                self.progress(id, message);
             }
             IncomingAction::Answer(line) => return Some(line),
             // Some servers request roots when they start. They receive an empty list.
@@ -198,13 +198,18 @@ impl ConnectionContext {
         question.refuse_because(reason, Some(self.calls.server()));
     }
 
+    /// Forwards the progress of a call to its caller.
+    pub fn progress(&self, call: u64, message: &Message<'_>) {
+        deliver_masked(&self.log, message, |message| self.calls.progress(call, message));
+    }
+
     /// Forwards a notification to its caller. If that is not possible, the log states the reason.
     pub fn forward(&self, call: Option<u64>, message: &Message<'_>) {
-        let forwarded = match call {
+        let forwarded = deliver_masked(&self.log, message, |message| match call {
             Some(call) => self.calls.forward(call, message),
             None => self.calls.forward_to_caller(message),
-        };
-        let reason = match forwarded {
+        });
+        let reason = match forwarded.unwrap_or(Ok(())) {
             Err(UndeliveredReason::SlowCaller) => "the client reads too slowly",
             Err(UndeliveredReason::SeveralCallers) => {
                 "several clients use this process, and the messages do not name their call. To \
@@ -334,12 +339,6 @@ impl ConnectionContext {
     /// Waits until the connection has ended and its reason is known.
     pub async fn ended(&self) {
         self.gone.cancelled().await;
-    }
-
-    /// An error of the server without the server's secrets.
-    pub fn without_secrets(&self, error: &RawValue) -> Result<Box<RawValue>, TransportFailure> {
-        let redacted = self.log.clean(error.get());
-        RawValue::from_string(redacted.clone()).map_err(|_| TransportFailure::Protocol(redacted))
     }
 
     /// Whether the connection has ended. Each call reads this several times, so it takes no lock.

@@ -16,6 +16,7 @@ use crate::upstream::stored_lists::StoredLists;
 use troupe_logins::BearerToken;
 use troupe_packages::installations::Installations;
 use troupe_packages::package_locks::PackageLocks;
+use troupe_processes::environment::inherited_passwords;
 use troupe_processes::process::ProcessLimits;
 use troupe_processes::process::orphans::OrphanGuard;
 use troupe_processes::server_files::ServerFiles;
@@ -33,6 +34,8 @@ pub enum ResolvedEndpoint {
         env: BTreeMap<String, SecretString>,
         /// Secrets that are part of the command line.
         inline_secrets: Vec<SecretString>,
+        /// The credentials among all these values.
+        credentials: Vec<SecretString>,
     },
     /// A server reached over streamable HTTP.
     StreamableHttp {
@@ -43,6 +46,8 @@ pub enum ResolvedEndpoint {
         bearer: Option<Arc<BearerToken>>,
         /// Secrets that are part of the URL.
         inline_secrets: Vec<SecretString>,
+        /// The credentials among all these values.
+        credentials: Vec<SecretString>,
     },
     /// A service that a document describes.
     OpenApi {
@@ -51,6 +56,8 @@ pub enum ResolvedEndpoint {
         access: Arc<OpenApiAccess>,
         /// The token of a login, which `access` uses too.
         bearer: Option<Arc<BearerToken>>,
+        /// The credentials among all these values.
+        credentials: Vec<SecretString>,
     },
     /// A gRPC service.
     Grpc {
@@ -58,6 +65,8 @@ pub enum ResolvedEndpoint {
         descriptors: Option<Arc<str>>,
         /// Its URL and metadata.
         access: Arc<grpc::GrpcAccess>,
+        /// The credentials among all these values.
+        credentials: Vec<SecretString>,
     },
     /// A server reached over HTTP with server-sent events.
     Sse {
@@ -69,6 +78,8 @@ pub enum ResolvedEndpoint {
         bearer: Option<Arc<BearerToken>>,
         /// Secrets that are part of the URL.
         inline_secrets: Vec<SecretString>,
+        /// The credentials among all these values.
+        credentials: Vec<SecretString>,
     },
 }
 
@@ -94,6 +105,19 @@ impl ResolvedEndpoint {
                 bearer.as_ref()
             }
             Self::Stdio { .. } | Self::Grpc { .. } => None,
+        }
+    }
+
+    /// The values that must not reach callers either, with the passwords that a process inherits from the node.
+    pub(in crate::upstream) fn credentials(&self) -> Vec<SecretString> {
+        match self {
+            Self::Stdio { credentials, .. } => {
+                credentials.iter().cloned().chain(inherited_passwords()).collect()
+            }
+            Self::StreamableHttp { credentials, .. }
+            | Self::Sse { credentials, .. }
+            | Self::OpenApi { credentials, .. }
+            | Self::Grpc { credentials, .. } => credentials.clone(),
         }
     }
 
@@ -257,6 +281,7 @@ mod tests {
         };
         let endpoint = ResolvedEndpoint::OpenApi {
             bearer: None,
+            credentials: Vec::new(),
             document: "".into(),
             access: Arc::new(access),
         };

@@ -5,6 +5,7 @@
 //! - `incoming` interprets messages, `answer_id` finds the call of an unreadable response
 //! - `flood`: the rate limit for notifications; `forbidden`: requests that modern servers must not send
 //! - `dependencies`: what opening a connection needs; `resolution`: secrets and tokens in place of their references
+//! - `credentials`: keeps a server's credentials out of its errors and notifications
 //! - `startup`: progress and timeout of a start; `web_server`: detects programs that are web servers instead of MCP servers
 //! - `roots`: gives a server its client's roots
 //! - `builtin`: servers that are part of the node
@@ -14,6 +15,7 @@ pub(super) mod answer_id;
 pub(super) mod builtin;
 pub(super) mod connection;
 pub(super) mod connection_context;
+mod credentials;
 pub(super) mod dependencies;
 pub(super) mod dormant;
 pub(super) mod endpoint;

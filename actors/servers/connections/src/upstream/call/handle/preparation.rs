@@ -151,5 +151,6 @@ impl ServerPackages<'_> {
 fn log_for(endpoint: &ResolvedEndpoint) -> Arc<LogRing> {
     let log = Arc::new(LogRing::default());
     log.redact(endpoint.secrets().chain(inherited_passwords()));
+    log.redact_credentials(endpoint.credentials());
     log
 }

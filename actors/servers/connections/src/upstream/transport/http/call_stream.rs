@@ -167,7 +167,7 @@ impl HttpLinkState {
     /// Handles a message on the stream of a call.
     async fn received_with_call(&self, call: u64, message: &Message<'_>) {
         match decide(message) {
-            IncomingAction::Progress(id) => self.connection_context.calls.progress(id, message),
+            IncomingAction::Progress(id) => self.connection_context.progress(id, message),
             IncomingAction::Log { level, text } => {
                 self.connection_context.log.push(LogSource::Message, level, &text);
                 self.connection_context.forward(Some(call), message);

@@ -473,11 +473,7 @@ impl HttpLinkState {
         match error.filter(|error| ErrorObject::read(error).is_some()) {
             Some(error) => {
                 let status = rejection.status.as_u16();
-                let mut error = with_status(error, status).unwrap_or_else(|| error.to_owned());
-                if status == 401 {
-                    // Servers may repeat the credentials that they reject.
-                    error = self.connection_context.without_secrets(&error)?;
-                }
+                let error = with_status(error, status).unwrap_or_else(|| error.to_owned());
                 Ok(RawReply::Error(error))
             }
             None => Err(self.failure_of(rejection)),
