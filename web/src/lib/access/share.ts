@@ -1,6 +1,30 @@
 // Sharing the servers that were just added.
 import { toasts } from "../toasts.svelte";
-import { accessRules } from "./api";
+import { accessRules, groups, keys, users } from "./api";
+import type { Known } from "./known";
+import { bareNameProblem, callersOf, withPrefixes } from "./rules";
+
+/** What is wrong with the first caller that does not exist. Clients have no list. */
+export function shareProblem(callers: readonly string[], known: Known): string | undefined {
+  const existing = new Set(callersOf(known));
+  const unknown = callers.find((caller) => !existing.has(caller) && !/^client:./.test(caller));
+  if (unknown === undefined) return undefined;
+  if (unknown.includes(":")) return `“${unknown}” does not exist. Check the name.`;
+  const isAmbiguous = ["user", "group", "key"].some((kind) => existing.has(`${kind}:${unknown}`));
+  return isAmbiguous ? bareNameProblem([unknown], known) : `No user, group or key is named “${unknown}”. Check the name.`;
+}
+
+/** The callers with their prefixes. Rejects an unknown one, so that a mistake in a name adds no server. */
+export async function checkShare(names: readonly string[]): Promise<string[]> {
+  if (names.length === 0) return [];
+  const namesOf = (items: { name: string }[]) => items.map(({ name }) => name);
+  const [userList, groupList, keyList] = await Promise.all([users.list(), groups.list(), keys.list()]);
+  const known = { users: namesOf(userList), groups: namesOf(groupList), keys: namesOf(keyList), servers: [] };
+  const callers = withPrefixes(names, known);
+  const problem = shareProblem(callers, known);
+  if (problem) throw new Error(`Share with: ${problem}`);
+  return callers;
+}
 
 /** Adds an allow rule for each server. A failure is only reported, because the server exists by now. */
 export async function shareServers(servers: readonly string[], callers: string[]): Promise<void> {

@@ -2,7 +2,7 @@
   // An entry of a catalogue: administrators install it, other users request it.
   import { untrack } from "svelte";
   import { push } from "svelte-spa-router";
-  import { shareServers } from "$lib/access/share";
+  import { checkShare, shareServers } from "$lib/access/share";
   import { get, ProblemError } from "$lib/api";
   import { catalogs, type EntryChoice, entered, installsAtOnce } from "$lib/catalog";
   import { serverHref } from "$lib/console/addresses";
@@ -89,8 +89,9 @@
     // A refresh in the meantime must not change what the form shows.
     const shown = { ...choice, version: detail.data?.version, via: setup?.via };
     const corrections = isProcess && { env: recordOf(variables), args: splitCommand(args), ...processChange(process, defaults) };
+    const callers = await checkShare(sharedWith);
     const server = await catalogs.install(shown, { name: name.trim() || undefined, values: entered(values), ...corrections });
-    await shareServers([server.name], sharedWith);
+    await shareServers([server.name], callers);
     toasts.ok(`${server.name} installed`);
     if (isOpen) await push(`/registry/servers/${encodeURIComponent(server.name)}/tools`);
   }

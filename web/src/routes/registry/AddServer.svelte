@@ -1,7 +1,7 @@
 <script lang="ts">
   import FlaskConical from "@lucide/svelte/icons/flask-conical";
   import { push } from "svelte-spa-router";
-  import { shareServers } from "$lib/access/share";
+  import { checkShare, shareServers } from "$lib/access/share";
   import { refersToAccount, valuesAfter } from "$lib/accounts/entry";
   import { textOf } from "$lib/file-text";
   import { splitCommand, suggestName } from "$lib/import/command";
@@ -126,10 +126,11 @@
     saving = true;
     error = null;
     try {
-      if (way === "file") await importAll();
+      const callers = await checkShare(sharedWith);
+      if (way === "file") await importAll(callers);
       else {
         const added = await registry.add(entry());
-        await shareServers([added.name], sharedWith);
+        await shareServers([added.name], callers);
         toasts.ok(`${added.name} added`);
         onadded();
         onclose();
@@ -142,18 +143,19 @@
     }
   }
 
-  async function importAll() {
+  async function importAll(callers: string[]) {
     preview = null;
     imported = await registry.importFrom(content, process.isSandboxed);
-    await shareServers(imported.names, sharedWith);
+    await shareServers(imported.names, callers);
     onadded();
   }
 
   /** The report keeps the servers that the import has added before, and the values that they still need. */
   async function replace(server: string) {
+    const callers = await checkShare(sharedWith);
     const earlier = imported;
     const later = await registry.importFrom(content, process.isSandboxed, false, [server]);
-    await shareServers(later.names, sharedWith);
+    await shareServers(later.names, callers);
     const names = [...new Set([...(earlier?.names ?? []), ...later.names])];
     const updated_names = [...(earlier?.updated_names ?? []), ...(later.updated_names ?? [])];
     imported = { ...later, names, updated_names, skipped_names: later.skipped_names?.filter((name) => !names.includes(name)) };

@@ -1,13 +1,14 @@
 <script lang="ts">
   // The callers with whom a new server is shared.
   import { NOTHING_KNOWN, readKnown } from "$lib/access/known";
-  import { bareNameProblem, callersOf, withPrefixes } from "$lib/access/rules";
+  import { callersOf, withPrefixes } from "$lib/access/rules";
+  import { shareProblem } from "$lib/access/share";
   import ListField from "../../components/ListField.svelte";
 
   let { callers = $bindable() }: { callers: string[] } = $props();
 
   let known = $state.raw(NOTHING_KNOWN);
-  const problem = $derived(bareNameProblem(callers, known));
+  const problem = $derived(known === NOTHING_KNOWN ? undefined : shareProblem(withPrefixes(callers, known), known));
   void readKnown().then((found) => (known = found));
 </script>
 
