@@ -1,9 +1,10 @@
 //! Members whose address is not the one in the log. State is cached.
 //!
-//! - A member announces its address at each start, which takes a majority. If a majority has returned with new addresses, nobody
-//!   can announce. A node without a lease therefore asks the addresses in `cluster.discovery` which member listens there.
-//! - A node whose address vanishes while it runs still has links, because it dials the others. Files travel on new connections to
-//!   it, so it has each peer dial back.
+//! - A member announces its address at each start, which needs a majority. If a majority has returned with
+//!   new addresses, no member can announce. A node without a lease therefore asks the addresses in
+//!   `cluster.discovery` which member listens there.
+//! - A node whose address vanishes while it runs still has links, because it dials the others. File transfers
+//!   need new connections to the node, so it asks each peer to dial back.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -31,7 +32,8 @@ const FAILED_DIALS_MIN: u32 = 3;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct FoundAddress {
     address: SocketAddr,
-    /// The member's start that the log had then. The next one that it announces brings its own address.
+    /// The member's generation in the log at that time. The announcement of its next start replaces this
+    /// address.
     generation: Generation,
 }
 
@@ -126,7 +128,7 @@ async fn ask_to_dial(cluster: &ClusterHandle, node: NodeId, peer: &mut DialBacks
             peer.failures = 0;
         }
         Ok(false) => peer.failures = peer.failures.saturating_add(1),
-        // The peer has stalled.
+        // The peer did not answer, which says nothing about this node's address.
         Err(error) => tracing::debug!(%node, %error, "cannot check this node's address yet"),
     }
 }

@@ -5,7 +5,8 @@
 //! The record stays until it expires: a node that did not get the answer, or could not be made a member, may repeat its
 //! request with the same token and key. No other node can use the token. The record is removed together with the member.
 //!
-//! A request without a valid token learns nothing: the state of the cluster is read only after the token was checked.
+//! A request without a valid token reveals nothing: the state of the cluster is read only after the token was
+//! checked.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,24 +31,24 @@ use crate::identity::{
 use crate::link::ServiceError;
 use crate::log::{LogError, LogHandle, MemberCommand, MemberRefusal};
 
-/// How long letting a newcomer in may take.
+/// The timeout for admitting a new node.
 const ADMIT_TIMEOUT: Duration = Duration::from_secs(8);
 /// How many members a join string names, at most.
 const ADDRESSES_MAX: usize = 4;
-/// Invitations that may be open; more are refused.
+/// The maximum number of unused invitations.
 const INVITATIONS_MAX: usize = 1_000;
 
 /// A join string that was used must not work again.
 const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Keep, PersonalData::None, Audit::None);
 
-/// What the cluster keeps of an invitation.
+/// The stored record of an invitation.
 #[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Invitation {
     expires_at: Timestamp,
-    /// For whom it works, once it was used.
+    /// The node that has used the invitation; no other node can use it.
     taken_by: Option<NodeId>,
-    /// And with which key.
+    /// The key with which that node has used it.
     taken_with: Option<KeyFingerprint>,
     /// The node that requested it with a join secret. Its next request replaces the invitation.
     requested_by: Option<NodeId>,
@@ -61,20 +62,20 @@ pub(super) fn invitations(store: &Store) -> ReplicatedTree<Invitation> {
 /// An invitation for one new node. The join string is returned only here.
 #[derive(Debug)]
 pub struct IssuedInvitation {
-    /// What `troupe up --join` takes.
+    /// The argument of `troupe up --join`.
     pub join: SecretString,
-    /// How long it works.
+    /// How long the invitation is valid.
     pub expires_in: Duration,
 }
 
-/// Invites newcomers and lets them in.
+/// Invites and admits new nodes.
 #[derive(Clone)]
 pub(super) struct Admission {
     identity: Arc<ClusterIdentity>,
     log: LogHandle,
     store: Store,
     invitations: ReplicatedTree<Invitation>,
-    /// What newcomers must have alike.
+    /// The timing settings that a new node must share.
     timing: ClusterTiming,
 }
 
@@ -93,13 +94,13 @@ impl Admission {
         self.identity.fingerprint()
     }
 
-    /// What names the cluster.
+    /// The fingerprint of the certificate authority, which identifies the cluster.
     pub fn authority(&self) -> String {
         self.identity.fingerprint()
     }
 
-    /// Invites one newcomer. It will look for members at `own_address` and where others are reached. `requested_by` is a node
-    /// that joins by itself.
+    /// Invites one new node. The join string lists `own_address` and the addresses of other members.
+    /// `requested_by` is the node that asks, if it joins with a join secret.
     pub async fn invite(
         &self,
         own_address: &str,
@@ -168,7 +169,7 @@ impl Admission {
         self.write(batch, deadline).await
     }
 
-    /// Makes the invitation worthless with which a member came: for one that is about to be removed.
+    /// Revokes the invitation with which a member joined; called before the member is removed.
     pub async fn forget_that_of(&self, node: NodeId, deadline: Deadline) -> Result<(), ServiceError> {
         let mut batch = RecordBatch::default();
         for entry in self.invitations.scan_prefix("") {
@@ -244,7 +245,7 @@ impl Admission {
         })
     }
 
-    /// Refuses a node with other times: no member would accept a link to it.
+    /// Refuses a node with different timing settings: no member would accept a link to it.
     fn compare_timing(&self, applicant: &JoiningNode) -> Result<(), JoinRefusal> {
         match applicant.timing {
             Some(theirs) if theirs != self.timing => {
@@ -284,7 +285,7 @@ impl Admission {
         Ok(found)
     }
 
-    /// From now on the token works for this node with this key alone.
+    /// Binds the token to this node and this key.
     async fn take(
         &self,
         token: TokenHash,
@@ -294,7 +295,7 @@ impl Admission {
         deadline: Deadline,
     ) -> Result<(), JoinRefusal> {
         if found.value.taken_by.is_some() {
-            return Ok(()); // it comes again
+            return Ok(()); // the same node repeats its request
         }
         let taken = Invitation {
             taken_by: Some(node),
@@ -339,7 +340,7 @@ impl EnrolDesk for Admission {
 
     fn knows(&self, token: TokenHash) -> bool {
         let found = self.invitations.get(&token.to_string());
-        // One that was used gives no right to be waited for.
+        // A used invitation does not exempt its connection from the limits for unauthenticated peers.
         matches!(found, Ok(Some(invitation)) if invitation.taken_by.is_none())
     }
 }
@@ -363,7 +364,7 @@ fn member_of(applicant: JoiningNode) -> Member {
         name: applicant.name,
         generation: applicant.generation,
         role: Role::Learner,
-        // It goes up with its first sign of life.
+        // The member is marked up at its first heartbeat.
         state: MemberState::Down,
         cluster_address: applicant.cluster_address,
         edge_address: applicant.edge_address,

@@ -1,4 +1,5 @@
-//! What the parts of the cluster on this node share: the view, the lease, the hosts, and the way to other nodes.
+//! The state that the cluster's components share on this node: the view, the lease, the hosts, and access to
+//! other nodes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::AtomicI64;
@@ -25,7 +26,7 @@ use crate::registered_views::RegisteredViews;
 use crate::rpc::RawHandler;
 use troupe_runtime::{Deadline, trace};
 
-/// What the parts of the cluster on this node have in common.
+/// The state that the cluster's components share on this node.
 pub(super) struct ClusterContext {
     pub node_id: NodeId,
     pub view: ArcSwap<OwnershipView>,
@@ -34,17 +35,17 @@ pub(super) struct ClusterContext {
     pub epochs: watch::Sender<(Epoch, bool)>,
     pub hosts: EntityHosts,
     pub handlers: RwLock<BTreeMap<&'static str, RawHandler>>,
-    /// How other nodes are reached; nothing in tests of a node alone.
+    /// Access to other nodes; unset in tests of a single node.
     pub reach: OnceLock<PeerAccess>,
     pub before_removal: RwLock<Vec<BeforeRemoval>>,
     pub views: RegisteredViews,
-    /// Until when keys and rules are trusted, by the clock that runs on during a suspend.
+    /// Until when keys and rules are trusted, on the clock that keeps running during a suspend.
     pub trusted_until_ns: AtomicI64,
-    /// How long they are trusted without a majority.
+    /// How long keys and rules are trusted without a majority.
     pub isolation_max: OnceLock<Duration>,
     pub cut: RwLock<Option<CutLink>>,
     pub peers_that_cannot_dial: RwLock<BTreeSet<NodeId>>,
-    /// How often in a row this node could not dial each peer that asked for it.
+    /// The number of consecutive failed dial-backs, for each peer that asked for one.
     pub failed_dials: RwLock<BTreeMap<NodeId, u32>>,
 }
 
@@ -55,7 +56,7 @@ pub struct CutLink {
     pub peer: NodeId,
 }
 
-/// Removes what belongs to a member alone. Called with the member's name before its removal.
+/// Removes the data that belongs only to one member. Called with the member's name before its removal.
 pub type BeforeRemoval = Arc<dyn Fn(NodeName) -> BoxFuture<'static, Result<(), ServiceError>> + Send + Sync>;
 
 /// How other nodes are reached.
@@ -65,11 +66,11 @@ pub(super) struct PeerAccess {
     pub admission: Admission,
     /// Where other nodes reach this one, as `host:port`.
     pub cluster_address: String,
-    /// Most voters.
+    /// The maximum number of voters.
     pub voters_max: usize,
-    /// How long a member may be silent before it counts as down.
+    /// The failure detector's timeout: a member that is silent for this long counts as down.
     pub silent_after: Duration,
-    /// How long a member may stand still.
+    /// How long a member may stall.
     pub stall_tolerance: Duration,
 }
 
@@ -100,7 +101,7 @@ impl ClusterContext {
         reach.map_or(Duration::ZERO, |reach| reach.stall_tolerance)
     }
 
-    /// See `ClusterHandle::with_failover`. The lease of the failed node runs out, and its successor may stall.
+    /// See `ClusterHandle::with_failover`. The failed node's lease must expire, and its successor may stall.
     pub fn with_failover(&self, timeout: Duration) -> Duration {
         timeout + self.stall_tolerance() * 2
     }
@@ -113,7 +114,7 @@ impl ClusterContext {
         is_cut && own.is_some_and(|own| own.state != MemberState::Draining)
     }
 
-    /// What a question asked on this node comes with.
+    /// The context of a request that originates on this node.
     pub fn context(&self, deadline: Deadline, parts: PartialSender) -> EntityContext {
         EntityContext {
             from: self.node_id,
@@ -123,7 +124,7 @@ impl ClusterContext {
         }
     }
 
-    /// Has this node's own host answer.
+    /// Passes a request to this node's own host.
     pub async fn answer_here(
         &self,
         address: &Address,
@@ -147,7 +148,7 @@ impl ClusterContext {
         self.view.load().locate(address, lease_held)
     }
 
-    /// The way to another member.
+    /// Access to another node, if that node is a member.
     pub fn reach_of(&self, node: NodeId) -> Result<&PeerAccess, ClusterError> {
         let is_member = self.view.load().membership.members.contains_key(&node);
         let reach = if is_member { self.reach.get() } else { None };

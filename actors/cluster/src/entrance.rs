@@ -1,5 +1,5 @@
-//! The actor that keeps this node a member: it announces each start in the log and tells the links which members there are.
-//! Beside it the gate, which refuses connections of other nodes.
+//! The actor that keeps this node a member: it announces each start in the log, and gives the links the list
+//! of members. Also the filter that refuses connections of non-members.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -20,7 +20,7 @@ use super::trust::TrustRenewer;
 use troupe_protocol::cluster::{ClusterFormat, NodeLabels};
 use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, Mailbox, System};
 
-/// How long one attempt to say that this node has started may take.
+/// The timeout of one attempt to announce this node's start.
 const ANNOUNCE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The pause after an attempt that failed.
 const ANNOUNCE_AGAIN: Duration = Duration::from_millis(200);
@@ -32,13 +32,13 @@ const MAILBOX_MESSAGES_MAX: u32 = 16;
 pub(super) enum EntranceMessage {
     /// The membership has changed.
     Applied(Arc<Membership>),
-    /// The cluster knows of this start.
+    /// The log has recorded this start of the node.
     Announced,
     /// These members listen at addresses that the log may lack.
     Found(FoundAddresses),
 }
 
-/// What the entrance works with.
+/// The dependencies of the entrance's actor.
 #[derive(Clone)]
 pub(super) struct EntranceDependencies {
     pub cluster: ClusterHandle,
@@ -80,12 +80,12 @@ impl Entrance {
     }
 }
 
-/// Accepts connections of members only. A certificate is not enough: a removed node still has a valid one, and the key of the
-/// authority creates more.
+/// Accepts connections of members only. A certificate is not enough: a removed node still has a valid one,
+/// and can create more with the key of the authority.
 pub(super) struct MembersOnly {
     pub own: NodeId,
     pub memberships: watch::Receiver<Arc<Membership>>,
-    /// Not owned: it refers to the links, which own this.
+    /// Weak, to avoid a cycle: the context holds the links, which own this filter.
     pub shared: Weak<ClusterContext>,
 }
 
@@ -125,7 +125,8 @@ fn check_release(
     }
 }
 
-/// Without a lease this node may lag behind: whom it does not know may have joined since, and be the one that tells it.
+/// Without a lease this node may lag behind: an unknown node may have joined since, and may be the one that
+/// brings this node up to date.
 fn may_come_in(membership: &Membership, node: NodeId, knows_all: bool) -> Result<(), ServiceError> {
     if membership.members.contains_key(&node) {
         return Ok(());
@@ -221,7 +222,7 @@ fn peers_of(parts: &EntranceDependencies, membership: &Membership, found: &Found
         .collect()
 }
 
-/// Has the log say that this node has started, however long that takes.
+/// Records this node's start in the log, and retries until that succeeds.
 async fn announce(parts: &EntranceDependencies) {
     let mut memberships = parts.log.membership();
     loop {
@@ -252,7 +253,7 @@ async fn announce(parts: &EntranceDependencies) {
     }
 }
 
-/// Has the log say which labels this node has.
+/// Keeps this node's labels in the log current.
 async fn announce_labels(parts: EntranceDependencies) {
     let mut memberships = parts.log.membership();
     let id = parts.own.id;

@@ -6,10 +6,10 @@ use troupe_protocol::id::NodeId;
 
 use super::link::ServiceError;
 
-/// Why there is no answer from the cluster.
+/// Why a request to the cluster failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ClusterError {
-    /// This node, which owns the address, may not act: it does not follow a majority.
+    /// This node owns the address, but holds no lease: it cannot reach a majority.
     #[error("this node cannot reach a majority of the cluster; retry later")]
     NoQuorum { address: Address },
     /// The address has no reachable owner, and got none in time.
@@ -17,7 +17,7 @@ pub enum ClusterError {
     Elsewhere { address: Address, detail: String },
     #[error("no cluster member has the name or ID {0:?}; see `troupe node list`")]
     NodeNotFound(String),
-    /// There is no link to the node: it was not asked.
+    /// There is no link to the node: the request was not sent.
     #[error("node {node} is unreachable; retry later")]
     Unreachable { node: NodeId },
     /// The link ended before the answer arrived: the request may have been carried out.
@@ -25,13 +25,13 @@ pub enum ClusterError {
         "node {node} disconnected during the request; before you repeat the request, check whether it took effect"
     )]
     Lost { node: NodeId },
-    /// Too much is on its way to the node.
+    /// The send window of the link to the node is full.
     #[error("too much data is waiting to be sent to node {node}; retry later")]
     Overloaded { node: NodeId },
     /// The answer did not come in time.
     #[error("the responsible node did not respond in time; retry later")]
     DeadlineExceeded,
-    /// Question or answer cannot travel.
+    /// The request or the response cannot be encoded or decoded, or is too large.
     #[error("communication between nodes failed: {0}")]
     Wire(String),
     /// The actor answered with an error of its own.
@@ -53,7 +53,7 @@ impl ClusterError {
         }
     }
 
-    /// Whether certainly no node has acted on the question, so that it can be repeated safely.
+    /// Whether the request certainly had no effect, so that a retry is safe.
     pub fn is_harmless_to_repeat(&self) -> bool {
         matches!(
             self,

@@ -1,4 +1,4 @@
-//! What the rest of the node uses of the cluster.
+//! The cluster's interface for the rest of the node.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -46,7 +46,7 @@ impl std::fmt::Debug for ClusterHandle {
 }
 
 impl ClusterHandle {
-    /// A timeout for the answer of another node, extended by the time for which that node may stand still.
+    /// A timeout for the response of another node, extended by the time for which that node may stall.
     pub fn with_stall(&self, timeout: Duration) -> Duration {
         timeout + self.shared.stall_tolerance()
     }
@@ -60,7 +60,7 @@ impl ClusterHandle {
         self.shared.node_id
     }
 
-    /// What names the cluster as long as it exists, in hexadecimal digits; nothing before the node has entered it.
+    /// The cluster's permanent identifier, in hex; `None` before the node has entered a cluster.
     pub fn fingerprint(&self) -> Option<String> {
         Some(self.shared.reach.get()?.admission.fingerprint())
     }
@@ -96,7 +96,7 @@ impl ClusterHandle {
         })
     }
 
-    /// Whether this node may act for the addresses that it owns.
+    /// Whether this node holds a lease, and so may run the placed actors that it owns.
     pub fn holds_lease(&self) -> bool {
         self.shared.lease.is_held()
     }
@@ -106,7 +106,7 @@ impl ClusterHandle {
         self.holds_lease() && self.log().and_then(|log| log.status().leader) == Some(self.node_id())
     }
 
-    /// How often this node has begun to be without a lease, its start included.
+    /// The number of periods without a lease, including the one at the node's start.
     pub fn lapses(&self) -> u64 {
         self.shared.view.load().lapses
     }
@@ -127,7 +127,7 @@ impl ClusterHandle {
         reach.links.since_silence(node, reach.silent_after / 2)
     }
 
-    /// Where an address is to be asked. Does no I/O and takes well under a microsecond.
+    /// Which node serves an address. Does no I/O and takes well under a microsecond.
     pub fn locate(&self, address: &Address) -> ActorLocation {
         self.shared.locate(address)
     }
@@ -138,7 +138,7 @@ impl ClusterHandle {
         self.shared.epochs.subscribe()
     }
 
-    /// Names what runs the placed actors of a kind on this node.
+    /// Registers the host that runs the placed actors of a kind on this node.
     pub fn host(&self, kind: EntityKind, host: Arc<impl EntityHost>) {
         self.shared.hosts.add(kind, host);
     }
@@ -189,10 +189,7 @@ impl ClusterHandle {
         self.shared.hosts.counts()
     }
 
-    /// Asks the placed actor at an address, on whatever node it is.
-    ///
-    /// # Errors
-    /// [`ClusterError`]; never later than the deadline.
+    /// Asks the placed actor at an address, on any node. Returns by the deadline at the latest.
     pub async fn ask<Q: EntityRequest>(
         &self,
         address: &Address,
@@ -204,9 +201,6 @@ impl ClusterHandle {
     }
 
     /// As [`ask`](Self::ask), with encoded bytes. Boxed, so that the futures of all callers compile faster.
-    ///
-    /// # Errors
-    /// [`ClusterError`]; never later than the deadline.
     fn ask_bytes<'a>(
         &'a self,
         address: &'a Address,
@@ -216,10 +210,10 @@ impl ClusterHandle {
         Box::pin(self.shared.ask(address, question, deadline, None))
     }
 
-    /// Asks the placed actor at an address for an answer that comes in parts.
+    /// Asks the placed actor at an address for a streamed response.
     ///
     /// # Errors
-    /// When the question cannot travel; all else comes from the stream.
+    /// When the request cannot be encoded; all other errors come from the stream.
     pub fn stream<Q: EntityRequest>(
         &self,
         address: &Address,
@@ -234,10 +228,7 @@ impl ClusterHandle {
         Ok(EntityStream::new(received, Box::pin(answer)))
     }
 
-    /// Asks a node about itself.
-    ///
-    /// # Errors
-    /// [`ClusterError`]; never later than the deadline.
+    /// Calls a method on a node. Returns by the deadline at the latest.
     pub async fn ask_node<Q: Serialize, A: DeserializeOwned>(
         &self,
         node: NodeId,
@@ -252,9 +243,6 @@ impl ClusterHandle {
     }
 
     /// As [`ask_node`](Self::ask_node), with encoded bytes. Boxed, so that the futures of all callers compile faster.
-    ///
-    /// # Errors
-    /// [`ClusterError`]; never later than the deadline.
     pub fn ask_node_bytes<'a>(
         &'a self,
         node: NodeId,
@@ -290,7 +278,8 @@ impl ClusterHandle {
         *self.shared.cut.read()
     }
 
-    /// Waits until this node is a member that may act, or until the deadline. Answers whether it may.
+    /// Waits until this node is a member and holds a lease, or until the deadline. Returns whether it is
+    /// ready.
     pub async fn ready(&self, deadline: troupe_runtime::Deadline) -> bool {
         let mut epochs = self.epochs();
         let is_ready = epochs.wait_for(|(epoch, lease_held)| *lease_held && *epoch > Epoch(0));

@@ -1,4 +1,4 @@
-//! What operators do to the members: invite, drain, promote, demote, remove.
+//! Operators' commands on members: invite, drain, promote, demote, remove.
 
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ use troupe_runtime::Deadline;
 
 /// How long other nodes may take to say how many placed actors they run.
 pub(super) const COUNT_TIMEOUT: Duration = Duration::from_millis(400);
-/// How often a draining node is asked how many it still runs.
+/// How often a draining node is asked how many placed actors it still runs.
 const COUNT_AGAIN: Duration = Duration::from_millis(100);
 /// Maximum time for the running work of a node that an operator drains, before its placed actors move.
 const FINISH_TIMEOUT_MAX: Duration = Duration::from_secs(10);
@@ -52,9 +52,6 @@ impl<'a> ClusterOperations<'a> {
     }
 
     /// The permanent, unique identifier of this cluster.
-    ///
-    /// # Errors
-    /// When this node belongs to no cluster.
     pub fn authority(self) -> Result<String, ClusterError> {
         Ok(self.reach()?.admission.authority())
     }
@@ -62,7 +59,7 @@ impl<'a> ClusterOperations<'a> {
     /// Invites one newcomer.
     ///
     /// # Errors
-    /// When no majority takes the invitation.
+    /// When no majority stores the invitation.
     pub async fn invite(self, deadline: Deadline) -> Result<IssuedInvitation, ClusterError> {
         self.invite_for(None, deadline).await
     }
@@ -96,9 +93,6 @@ impl<'a> ClusterOperations<'a> {
     }
 
     /// Lets a member finish its running work, and then has it [hand over](Self::hand_over) its placed actors.
-    ///
-    /// # Errors
-    /// As [`hand_over`](Self::hand_over).
     pub async fn drain(self, node: NodeId, deadline: Deadline) -> Result<(), ClusterError> {
         if self.state_to_drain(node)? == MemberState::Up {
             // At least half of the time remains for the hand-over.
@@ -111,18 +105,20 @@ impl<'a> ClusterOperations<'a> {
         self.hand_over(node, deadline).await
     }
 
-    /// Has a member give its placed actors away, and waits until it has, except for servers that [stay](Self::check_drained). Calls of
-    /// stateless servers that take longer than seconds finish on the member afterwards; other running work is aborted.
+    /// Has a member hand over its placed actors, and waits until it has, except for servers that
+    /// [stay](Self::check_drained). Calls of stateless servers that take longer than seconds finish on the
+    /// member afterwards; other running work is aborted.
     ///
     /// # Errors
-    /// [`ClusterError::DeadlineExceeded`] while it still runs some; it goes on draining.
+    /// [`ClusterError::DeadlineExceeded`] while the member still runs some; the drain continues.
     pub async fn hand_over(self, node: NodeId, deadline: Deadline) -> Result<(), ClusterError> {
         let state = self.state_to_drain(node)?;
         self.set_state(node, state, MemberState::Draining, deadline)
             .await?;
         let draining_since = self.reach()?.log.membership().borrow().epoch;
         while !deadline.is_over() {
-            // That is cleared when all have settled for it, the draining one too: its calls and turns have ended.
+            // The epoch is cleared once all nodes have settled for it, including the draining one: its calls
+            // and turns have ended.
             let view = self.cluster.shared.view.load_full();
             let has_settled = view.cleared >= draining_since;
             let mut placements = view.membership.placements.values();
@@ -167,9 +163,6 @@ impl<'a> ClusterOperations<'a> {
     }
 
     /// Changes placements. A change whose placement has changed since it was decided has no effect.
-    ///
-    /// # Errors
-    /// When no majority takes the changes.
     pub async fn place(self, changes: Vec<PlacementChange>, deadline: Deadline) -> Result<(), ClusterError> {
         self.change(MemberCommand::Place(AsJson(changes)), deadline)
             .await?;
@@ -178,10 +171,7 @@ impl<'a> ClusterOperations<'a> {
         self.wait_for_epoch(applied, deadline).await
     }
 
-    /// Waits until this node acts on the membership of this epoch, or on a later one.
-    ///
-    /// # Errors
-    /// At the deadline.
+    /// Waits until this node's view has the membership of this epoch, or a later one.
     pub async fn wait_for_epoch(self, epoch: Epoch, deadline: Deadline) -> Result<(), ClusterError> {
         let mut epochs = self.cluster.epochs();
         let reached = epochs.wait_for(|(current, _)| *current >= epoch);
@@ -226,9 +216,6 @@ impl<'a> ClusterOperations<'a> {
     }
 
     /// Ends a drain.
-    ///
-    /// # Errors
-    /// When no majority takes the change.
     pub async fn undrain(self, node: NodeId, deadline: Deadline) -> Result<(), ClusterError> {
         let membership = self.cluster.membership();
         let member = membership
@@ -261,9 +248,6 @@ impl<'a> ClusterOperations<'a> {
     }
 
     /// Makes a member a voter.
-    ///
-    /// # Errors
-    /// When no majority takes the change.
     pub async fn promote(self, node: NodeId, deadline: Deadline) -> Result<(), ClusterError> {
         let promoted = self.reach()?.log.promote(node, deadline).await;
         promoted.map(drop).map_err(|error| self.refused(&error))
@@ -272,7 +256,7 @@ impl<'a> ClusterOperations<'a> {
     /// Makes a voter a learner.
     ///
     /// # Errors
-    /// When no majority takes the change, or no voter would be left.
+    /// When no majority stores the change, or no voter would be left.
     pub async fn demote(self, node: NodeId, deadline: Deadline) -> Result<(), ClusterError> {
         let demoted = self.reach()?.log.demote(node, deadline).await;
         demoted.map(drop).map_err(|error| self.refused(&error))
@@ -301,8 +285,8 @@ impl<'a> ClusterOperations<'a> {
         self.remove_while(|| self.is_down(node), node, deadline).await
     }
 
-    /// Waits until the cluster needs the vote of a member no more. The first step of a removal, because members refuse the
-    /// connections of a removed node.
+    /// Demotes a member, and waits until it has left Raft's voters. The first step of a removal, because
+    /// members refuse the connections of a removed node.
     ///
     /// # Errors
     /// When no voter would be left, or too few that are up.

@@ -14,8 +14,8 @@ pub fn cut(text: &str) -> usize {
     text.floor_char_boundary(PIECE_BYTES_MAX)
 }
 
-/// Sends all of a long text but its end ahead, each piece as the part that `part` makes of it; gives back the end, which
-/// fits into the answer. Returns nothing when the receiver is gone.
+/// Sends all pieces of a long text but the last as partial results, each wrapped by `part`. Returns the last
+/// piece, which fits into the response; or an empty text if the receiver is gone.
 pub async fn send_ahead<P: Serialize + Sync>(
     text: String,
     parts: &PartialSender,
@@ -36,7 +36,7 @@ pub async fn send_ahead<P: Serialize + Sync>(
     }
 }
 
-/// Puts a text together again; breaks when it becomes longer than `bytes_max`.
+/// Appends a piece to a text; breaks if the text would exceed `bytes_max`.
 pub fn append(text: &mut String, piece: &str, bytes_max: usize) -> ControlFlow<()> {
     if text.len() + piece.len() > bytes_max {
         return ControlFlow::Break(());

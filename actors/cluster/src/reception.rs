@@ -1,4 +1,4 @@
-//! How members let nodes in that join by themselves, with a join secret instead of a join string.
+//! How members admit nodes that join by themselves, with a join secret instead of a join string.
 //!
 //! Such a node gets an invitation like any other. A node with a new data folder takes the place of the former node of the same
 //! name if that one is down: the machine has lost its disk, or the volume was replaced.
@@ -23,7 +23,7 @@ use troupe_runtime::Deadline;
 /// How long an invitation may take, with the removal of the former node.
 const INVITE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Decides about all newcomers.
+/// Admits or refuses all new nodes.
 pub(super) struct JoinHandler {
     pub admission: Admission,
     /// Weak, because the cluster holds the links, which hold this.
@@ -44,7 +44,7 @@ impl EnrolDesk for JoinHandler {
         Box::pin(async move {
             let grant = granted.await?;
             let node = node.ok_or_else(stopping)?;
-            // A node that was alone holds its lease without an end until it knows of the new member.
+            // A sole member holds a permanent lease until its view has the new member, so wait for that.
             let mut epochs = node.epochs.subscribe();
             let is_known = epochs.wait_for(|_| node.view.load().membership.members.contains_key(&admitted));
             match tokio::time::timeout(INVITE_TIMEOUT, is_known).await {

@@ -1,4 +1,4 @@
-//! What the handler of a request has done, as far as the wait at its end depends on it. Outside of
+//! Notes on what a request's handler has done, for the wait that precedes the response. Outside of
 //! [`track_request`] nothing is noted.
 
 use std::cell::RefCell;

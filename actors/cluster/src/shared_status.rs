@@ -1,7 +1,8 @@
 //! The status that each node shares with all others: the latest text under each key, such as the state of each server.
 //!
-//! Other nodes request the changes since their last request, and the answer waits for a change. So every node has a change
-//! within a round trip, an idle node costs one exchange a minute, and a reader continues after a lost connection. State is **cached**: a restarted node begins with an empty status, which readers notice by its `life`.
+//! Other nodes long-poll for the changes since their last request. So every node has a change within a round
+//! trip, an idle node costs one exchange a minute, and a reader continues after a lost connection. State is
+//! **cached**: a restarted node begins with an empty status, which readers notice by its random `life` ID.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::panic::AssertUnwindSafe;
@@ -21,18 +22,18 @@ use super::ClusterHandle;
 use crate::rpc::Rpc;
 use troupe_runtime::Deadline;
 
-/// Keys that are kept; the one that has not changed for longest goes first.
+/// The maximum number of keys; the least recently changed one is evicted first.
 const KEYS_MAX: usize = 16_384;
 /// The longest key and text together, in bytes.
 const ENTRY_BYTES_MAX: usize = 32 * 1024;
-/// How many bytes one answer has at most, but for its last entry.
+/// The size limit of one response, which only its last entry may exceed.
 const PAGE_BYTES_MAX: usize = 96 * 1024;
-/// How long an answer waits for something new.
+/// How long a long poll waits for a change.
 const WAIT_MAX: Duration = Duration::from_secs(60);
-/// How much longer the asker is patient: so long that links take the question for a subscription. They look after a peer
-/// that owes the answer to a call several times a second, and this one is always owed.
+/// Added to the reader's deadline, so that links treat the request as a subscription. They check a peer that
+/// owes the response to a call several times a second, and this response is always outstanding.
 const WAIT_MARGIN: Duration = Duration::from_secs(600);
-/// For how long changes are gathered once there is one: they come in bursts.
+/// How long further changes are collected after the first, because changes come in bursts.
 const GATHER_TIME: Duration = Duration::from_millis(20);
 /// The pause after a failed request, and after a panic of the reader.
 const RETRY_AFTER: Duration = Duration::from_millis(300);
@@ -46,9 +47,9 @@ pub struct StatusCursor {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StatusPage {
-    /// Up to where this reads.
+    /// The cursor for the next request.
     now: StatusCursor,
-    /// Whether this is the beginning: what the reader heard before no longer counts.
+    /// Whether this page starts from the beginning: the reader must discard what it has read before.
     pub is_beginning: bool,
     /// Keys with their latest text, in the order of change.
     pub entries: Vec<(String, String)>,
@@ -85,7 +86,7 @@ impl Default for SharedStatus {
 pub type StatusRpc = Rpc<StatusCursor, StatusPage>;
 
 impl SharedStatus {
-    /// Lets the others know. A text that is too long is left out.
+    /// Publishes a text to the other nodes. A text that is too long is dropped.
     pub fn publish(&self, key: impl Into<String>, text: String) {
         let key = key.into();
         if key.len() + text.len() > ENTRY_BYTES_MAX {
@@ -139,7 +140,8 @@ impl SharedStatus {
             version = *number;
             entries.push((key.clone(), text.clone()));
         }
-        // A beginning that takes several pages must not be taken for one that missed something.
+        // Skip the evicted versions, so that a full read of several pages is not taken for one that missed
+        // changes.
         let version = version.max(stored.forgotten);
         StatusPage {
             now: StatusCursor {

@@ -1,4 +1,4 @@
-//! Clusters of several nodes within one process, for tests of what runs on them: real pictures of who owns what, and
+//! Clusters of several nodes within one process, for tests of what runs on them: real ownership views, and
 //! hand-overs in their real order, without links, log and leases.
 #![allow(clippy::expect_used, reason = "for tests")]
 
@@ -21,7 +21,7 @@ use super::view::{ActorLocation, Owners, OwnershipView};
 use super::{ClusterError, ClusterHandle, PartialSender};
 use troupe_runtime::{Deadline, OpaqueArc};
 
-/// The way to a node.
+/// The in-process connection to a node.
 struct Wire {
     shared: Weak<ClusterContext>,
     cut: CancellationToken,
@@ -40,7 +40,7 @@ pub struct Net {
 }
 
 impl Net {
-    /// So many nodes, of which the first `up` are up.
+    /// A cluster of `nodes` nodes, of which the first `up` are up.
     pub fn new(nodes: usize, up: usize) -> Self {
         let ids: Vec<NodeId> = (0..nodes).map(|_| NodeId::from_ulid(Ulid::generate())).collect();
         let membership = membership_of(&ids, &(0..up).collect::<Vec<_>>(), Epoch(1));
@@ -81,8 +81,8 @@ impl Net {
         self.nodes[number].shared.lease.set(None);
     }
 
-    /// The next epoch, at which these nodes are up: nodes that can be reached learn of it, give away what they no longer
-    /// own, and only then may act for what has come to them.
+    /// Begins the next epoch, at which these nodes are up. Reachable nodes learn of it, stop the actors that
+    /// they no longer own, and only then may run their new ones.
     pub async fn up(&self, up: &[usize]) {
         let epoch = {
             let mut epoch = self.epoch.lock();
@@ -158,7 +158,7 @@ fn wire_to(node: NodeId) -> Option<(Arc<ClusterContext>, CancellationToken)> {
     Some((wire.shared.upgrade()?, wire.cut.clone()))
 }
 
-/// Carries a question to the node that owns the address; gives it back when that is this one.
+/// Delivers a request to the node that owns the address; returns it undelivered unless another node does.
 pub(super) async fn carry(
     from: &ClusterContext,
     address: &Address,
@@ -180,7 +180,7 @@ pub(super) async fn carry(
     })
 }
 
-/// Carries a question about a node to it; nothing if it is not of such a cluster.
+/// Delivers a request to a node; `None` if the node belongs to no test cluster.
 pub(super) async fn carry_to(
     node: NodeId,
     method: &str,
@@ -197,7 +197,7 @@ pub(super) async fn carry_to(
 }
 
 impl ClusterHandle {
-    /// A cluster of this node alone, without actors, network or disk: everything is here.
+    /// A cluster of this node alone, without actors, network or disk: this node owns every address.
     pub fn alone(node_id: NodeId) -> Self {
         let membership = Arc::new(Membership {
             epoch: Epoch(1),

@@ -1,4 +1,4 @@
-//! The timings of a cluster, and what the tolerated stall adds to them. Pure.
+//! The timings of a cluster, and what the stall tolerance adds to them. Pure.
 //!
 //! The tolerance extends only the reactions to silence. A closed connection still causes an election as soon as the voters are free to
 //! vote, which is safe because a new leader waits for the leases of its predecessor.
@@ -23,7 +23,7 @@ use crate::membership::DetectionTiming;
 /// The timings that people can set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Timing {
-    /// How long any node may stand still without an election or a lost lease; 0 for the fastest failover.
+    /// How long any node may stall without an election or a lost lease; 0 for the fastest failover.
     pub stall_tolerance_ms: u64,
     pub lease_ms: u64,
     pub heartbeat_ms: u64,
@@ -102,7 +102,7 @@ impl Timing {
                 lasts: ms(self.extended_lease_ms()),
                 renew_every: lease * 2 / 9,
                 round_serves: lease / 28,
-                // Voters keep to the leader they hear of for as long as the longest wait for an election.
+                // A voter grants no vote for the longest election timeout after it has heard from a leader.
                 silence_before_election: ms(election_max_ms),
                 ..LeaseTiming::default()
             },

@@ -1,8 +1,9 @@
-//! How long this node trusts its copy of keys, users and rules: a node that is cut off misses withdrawals.
+//! How long this node trusts its copy of keys, users and rules: a node that is cut off misses revocations.
 //!
-//! From time to time the node catches up with the majority and refreshes its views. It then shows every change that was
-//! acknowledged before that round began, and the bound counts from this time. So neither a lease nor a link restores the trust of
-//! a node that lags behind. A node starts without trust: it has missed whatever was withdrawn while it was down.
+//! From time to time the node catches up with the majority and refreshes its views. It then shows every
+//! change that was acknowledged before that round began, and the bound counts from this time. So neither a
+//! lease nor a link restores the trust of a node that lags behind. A node starts without trust: it has missed
+//! whatever was revoked while it was down.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
@@ -22,9 +23,9 @@ use crate::log::{LogCommand, LogError};
 
 const TREE: &str = "cluster_trust";
 const KEY: &str = "caught_up_at";
-/// The end of the trust of a node that has met no majority since its start.
+/// The expiry of trust for a node that has not reached a majority since its start.
 const NEVER_TRUSTED_NS: i64 = i64::MIN;
-/// Rounds within the bound, so that some may fail.
+/// The minimum number of rounds within the bound, so that some may fail.
 const ROUNDS_MIN: u32 = 10;
 const ROUND_INTERVAL_MAX: Duration = Duration::from_secs(60);
 const ROUND_AGAIN: Duration = Duration::from_millis(250);
@@ -97,9 +98,6 @@ impl ClusterHandle {
     }
 
     /// Catches up with the majority, and gains trust without waiting for a round. Only for a node whose views are not built yet.
-    ///
-    /// # Errors
-    /// When no majority can be reached.
     pub async fn meet_majority(&self, deadline: Deadline) -> Result<(), LogError> {
         let began_ns = running_ns();
         if let Some(log) = self.log() {
@@ -117,15 +115,12 @@ impl ClusterHandle {
         self.shared.trusted_until_ns.fetch_max(until_ns, Ordering::AcqRel);
     }
 
-    /// No change is made without a sole voter.
+    /// A sole voter misses no change, because it commits every one.
     fn is_sole_voter(&self) -> bool {
         is_sole_voter(self.node_id(), &self.shared.view.load().membership)
     }
 
     /// The members that are up and not draining, with every drain that began before this call.
-    ///
-    /// # Errors
-    /// When no majority can be reached.
     pub async fn staying(&self) -> Result<BTreeSet<NodeId>, LogError> {
         self.catch_up().await?;
         let applied = self.log().map(|log| log.membership().borrow().clone());

@@ -1,28 +1,28 @@
-//! Which addresses this node may act for, as one immutable picture that the hot path reads.
+//! Which node owns each address, as one immutable snapshot that the hot path reads.
 
 use std::sync::Arc;
 
 use troupe_protocol::cluster::{Address, Epoch, Membership, PinnedProcesses, Placements};
 use troupe_protocol::id::NodeId;
 
-/// Where a placed actor is to be asked.
+/// Which node serves a placed actor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ActorLocation {
-    /// On this node, which may act for it.
+    /// This node, which may run the actor.
     Here(Epoch),
     At(NodeId, Epoch),
-    /// No node acts for it now.
+    /// No node may run the actor now.
     Nowhere(NoOwnerReason),
 }
 
-/// Why no node acts for an address now.
+/// Why no node may run an address's actor now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NoOwnerReason {
-    /// No member that may act for it is up.
+    /// No member that could own the address is up.
     NobodyUp,
     /// This node owns the address and holds no lease.
     NoLease,
-    /// This node owns the address, and its former owner may still be acting.
+    /// This node owns the address, but the former owner may still run its actor.
     Moving,
 }
 
@@ -49,7 +49,7 @@ impl Owners {
         }
     }
 
-    /// The owner for this node, which matters for a server with replicas.
+    /// The owner as seen from the node `asker`, which matters for a server with replicas.
     pub fn owner(&self, address: &Address, asker: NodeId) -> Option<NodeId> {
         if let Some(placement) = address.placement_in(&self.placements) {
             return address.owner_by(placement, Some(asker), |node| self.alive.contains(&node));
@@ -62,21 +62,21 @@ impl Owners {
     }
 }
 
-/// What a node knows about who may act for what. See the [lease](crate::lease) for the rules.
+/// What a node knows about the owners of addresses. See the [lease](crate::lease) for the rules.
 #[derive(Debug, Clone)]
 pub(crate) struct OwnershipView {
     pub node_id: NodeId,
     pub membership: Arc<Membership>,
     /// The owners at the epochs that this node has seen since the last cleared one, the current epoch last.
     pub owners: Vec<Arc<Owners>>,
-    /// The last epoch for which this node knows that no node acts for addresses of other owners.
+    /// The last epoch for which this node knows that no node runs the actors of other owners.
     pub cleared: Epoch,
     /// How often this node has lost its lease.
     pub lapses: u64,
 }
 
 impl OwnershipView {
-    /// Where an address is to be asked, for a node that does or does not hold a lease.
+    /// Which node serves an address, given whether this node holds a lease.
     pub fn locate(&self, address: &Address, lease_held: bool) -> ActorLocation {
         let Some(current) = self.owners.last() else {
             return ActorLocation::Nowhere(NoOwnerReason::NobodyUp);

@@ -1,13 +1,16 @@
-//! Whether this node can serve although links are down. Nodes do not forward for each other; one end of a cut link steps aside.
+//! Handles partial partitions: decides whether this node can serve although links are down. Nodes do not
+//! forward for each other, so one end of a cut link steps aside: it becomes unready and gives up its placed
+//! actors.
 //!
-//! - A node that holds a lease knows from the log which members the leader hears. If it has no link to one of them, that link is
-//!   cut. One end becomes unready, and has the leader declare it down: otherwise the other end could not reach its placed actors.
-//!   For that its renewals say that it has no lease, which leaders of all releases understand.
+//! - A node that holds a lease knows from the log which members the leader can reach. If it has no link to
+//!   one of them, that link is cut. One end becomes unready, and has the leader declare it down: otherwise
+//!   the other end could not reach its placed actors. For that, its lease renewals report that it has no
+//!   lease, which leaders of all releases understand.
 //! - A node without a lease asks the nodes that it still reaches. If one belongs to a majority that has declared this node down,
 //!   this node is unready. If none does, there may be no better node, and this one serves what it can.
 //!
-//! A finding must outlast a lease, the detection of a failure and a reconnect. So a peer that dies or starts makes no node unready.
-//! While all links are up, nothing is sent.
+//! A cut link counts only after it has outlasted a lease, failure detection and a reconnect. So a peer that
+//! fails or starts makes no node unready. While all links are up, nothing is sent.
 //!
 //! # Layout
 //! - here: the actor; `state`: which end steps aside, and when, pure
@@ -44,7 +47,8 @@ struct ConnectivityActor {
     patience: Duration,
 }
 
-/// The actor, for the cluster's supervisor. Within `noticed_within`, a failed member is down or this node has lost its lease.
+/// The actor, for the cluster's supervisor. Within `noticed_within`, a failed member is declared down or this
+/// node loses its lease.
 pub(super) fn child(
     system: &System,
     path: ActorPath,

@@ -29,7 +29,7 @@ pub(super) fn gives_way_to(
     staying.map(|other| other.id)
 }
 
-/// Lets only those findings pass that have lasted.
+/// Reports a finding only after it has lasted without interruption.
 #[derive(Debug)]
 pub(super) struct Debouncer {
     lasts: Duration,

@@ -16,16 +16,16 @@ use crate::request_notes::note_other_node_asked;
 use crate::view::{ActorLocation, NoOwnerReason};
 use troupe_runtime::{Deadline, boxed_future};
 
-/// How long a request waits for an address to have a reachable owner, if the deadline allows.
+/// How long a request waits for a reachable owner of its address, if the deadline allows.
 const PATIENCE: Duration = Duration::from_secs(3);
-/// As above, while this node owns it and holds no lease.
+/// The shorter wait while this node owns the address but holds no lease.
 const PATIENCE_WITHOUT_LEASE: Duration = Duration::from_millis(1_500);
 /// How often to look for a change that sends no notification, such as a restored link.
 const POLL_INTERVAL: Duration = Duration::from_millis(25);
-/// How many nodes may send a question on.
+/// How often a request may be redirected to another node.
 const HOPS_MAX: u8 = 3;
 
-/// A question on its way.
+/// A request that is being routed to its owner.
 struct RoutedRequest<'a> {
     shared: &'a ClusterContext,
     address: &'a Address,
@@ -34,15 +34,15 @@ struct RoutedRequest<'a> {
     epochs: watch::Receiver<(Epoch, bool)>,
 }
 
-/// What became of one attempt.
+/// The outcome of one attempt.
 enum AttemptOutcome {
     Done(Result<Bytes, ClusterError>),
-    /// No node has acted on it. Another attempt may succeed after a change.
+    /// No node has executed the request. A retry may succeed after a change.
     Again(ClusterError),
 }
 
 impl ClusterContext {
-    /// Asks the owner of the address. Parts of the answer go to `parts`, if there is one.
+    /// Asks the owner of the address. Partial results go to `parts`, if given.
     #[boxed_future]
     pub async fn ask(
         &self,
@@ -88,7 +88,7 @@ impl RoutedRequest<'_> {
                 error,
                 ClusterError::Unreachable { .. } | ClusterError::NoQuorum { .. }
             ) {
-                hops = 0; // it was on no node
+                hops = 0; // the request reached no node
             }
             if hops > HOPS_MAX || !self.wait_for_change().await {
                 return Err(error);
@@ -196,7 +196,7 @@ impl RoutedRequest<'_> {
     }
 }
 
-/// Passes on the parts and gives the answer.
+/// Forwards the partial results, and returns the response.
 async fn stream(
     reach: &PeerAccess,
     node: NodeId,

@@ -1,12 +1,12 @@
-//! The dispatcher: a question finds the placed actor it is for, on whatever node.
+//! The dispatcher: routes a request to its placed actor, on any node.
 //!
 //! # Layout
-//! - `stream`: [`EntityStream`], an answer in parts
-//! - `ask`: finds the owner and goes on looking while an address moves; `service`: answers other nodes; `wire`: how
-//!   questions travel
+//! - `stream`: [`EntityStream`], a streamed response
+//! - `ask`: finds the owner, and retries while an address moves; `service`: serves other nodes; `wire`: the
+//!   encoding of requests
 //!
-//! A question that certainly had no effect is asked again, for a while. One whose node was lost during the work is not: it
-//! may have had effects, and the caller gets an error that says so.
+//! A request that certainly had no effect is retried for a while. A request whose node was lost during the
+//! work is not retried: it may have had effects, and the caller gets an error that says so.
 
 mod ask;
 mod service;

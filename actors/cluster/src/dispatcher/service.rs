@@ -1,4 +1,4 @@
-//! Answering other nodes: questions to placed actors, and to this node.
+//! Serves the requests of other nodes, to placed actors and to this node.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,15 +17,16 @@ use crate::view::{ActorLocation, NoOwnerReason};
 use troupe_protocol::cluster::Address;
 use troupe_runtime::{Deadline, System, trace};
 
-/// How long another node's question waits for this node to come to its epoch, or to be allowed to act.
+/// How long another node's request waits for this node to reach the request's epoch, or to be allowed to
+/// serve the address.
 const PATIENCE: Duration = Duration::from_secs(2);
 
-/// What answers on this node, and as whom it shows in traces.
+/// Serves and traces the requests of other nodes.
 #[derive(Clone)]
 pub(crate) struct RequestHandler {
     pub shared: Arc<ClusterContext>,
     pub system: System,
-    /// Under which name its steps are in traces.
+    /// The actor path of its spans in traces.
     pub path: ActorPath,
 }
 
@@ -101,7 +102,7 @@ fn entity_context(from: NodeId, context: LinkContext) -> EntityContext {
 }
 
 impl RequestHandler {
-    /// Shows the work for another node's request as a step of that request's trace here.
+    /// Records the work for another node's request as a span of that request's trace.
     async fn traced<T: Send>(
         &self,
         kind: &'static str,

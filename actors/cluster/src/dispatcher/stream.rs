@@ -1,4 +1,4 @@
-//! An answer that comes in parts.
+//! A streamed response.
 
 use std::marker::PhantomData;
 
@@ -15,11 +15,11 @@ use crate::error::ClusterError;
 pub enum StreamItem<P, A> {
     /// A part; more follows.
     Part(P),
-    /// The answer itself, which is the last.
+    /// The final response, which ends the stream.
     End(A),
 }
 
-/// An answer that arrives in parts. Dropping it cancels the rest of the work.
+/// A streamed response. Dropping it cancels the rest of the work.
 pub struct EntityStream<P, A> {
     parts: mpsc::Receiver<Bytes>,
     parts_ended: bool,
@@ -48,10 +48,7 @@ impl<P: DeserializeOwned, A: DeserializeOwned> EntityStream<P, A> {
         }
     }
 
-    /// The next part, or the end. Not to be called again after the end.
-    ///
-    /// # Errors
-    /// [`ClusterError`], which is an end, too.
+    /// The next part, or the final response. Must not be called again after that, or after an error.
     pub async fn next(&mut self) -> Result<StreamItem<P, A>, ClusterError> {
         match self.next_bytes().await? {
             StreamItem::Part(part) => Ok(StreamItem::Part(decoded(&part)?)),
@@ -60,11 +57,9 @@ impl<P: DeserializeOwned, A: DeserializeOwned> EntityStream<P, A> {
     }
 
     /// As [`next`](Self::next), undecoded.
-    ///
-    /// # Errors
-    /// [`ClusterError`], which is an end, too.
     pub async fn next_bytes(&mut self) -> Result<StreamItem<Bytes, Bytes>, ClusterError> {
-        // The answer produces the parts, so both are polled; all parts come before the end.
+        // Polling the response's future produces the parts, so both are polled; all parts come before the
+        // end.
         while !self.parts_ended && self.answered.is_none() {
             tokio::select! {
                 biased;

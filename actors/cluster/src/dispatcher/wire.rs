@@ -1,4 +1,4 @@
-//! How questions to placed actors and to nodes travel: a short head, then the question's own bytes as they are.
+//! The encoding of requests to placed actors and to nodes: a short header, then the payload unchanged.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use serde::de::DeserializeOwned;
@@ -6,29 +6,29 @@ use serde::{Deserialize, Serialize};
 use troupe_protocol::cluster::{EntityKind, Epoch};
 use troupe_protocol::wire;
 
-/// The address of a question, and the epoch that the caller knows.
+/// The address of a request, and the epoch that the caller knows.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct RequestHead {
     pub kind: EntityKind,
     pub key: String,
-    /// The epoch at which the asker looked for the owner.
+    /// The epoch at which the caller looked up the owner.
     pub epoch: Epoch,
-    /// How many nodes have sent the question on.
+    /// How often the request has been redirected.
     pub hops: u8,
 }
 
-/// Why a node does not answer for an address: it was not asked, so to speak.
+/// Why a node refuses a request for an address. The request had no effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum RoutingRefusal {
-    /// At this later epoch another node owns it.
+    /// Another node owns the address at this epoch.
     Elsewhere(Epoch),
-    /// The owner may not act.
+    /// The owner holds no lease.
     NoLease,
-    /// The former owner may still be acting.
+    /// The former owner may still run the actor.
     Moving,
-    /// What runs such actors is not there yet.
+    /// The host of this kind of actor has not started yet.
     Starting,
-    /// This node did not come to the asker's epoch in time.
+    /// This node did not reach the caller's epoch in time.
     Behind,
 }
 
@@ -47,7 +47,7 @@ impl RoutingRefusal {
 const ANSWERED: u8 = 0;
 const REFUSED: u8 = 1;
 
-/// Puts a head before a question.
+/// Prepends a header to a request.
 pub(super) fn with_head<H: Serialize>(head: &H, question: &[u8]) -> Result<Bytes, String> {
     let head = wire::encode(head).map_err(|error| error.to_string())?;
     let head_bytes = u16::try_from(head.len()).map_err(|_| "the address is too long".to_owned())?;
@@ -58,7 +58,7 @@ pub(super) fn with_head<H: Serialize>(head: &H, question: &[u8]) -> Result<Bytes
     Ok(message.freeze())
 }
 
-/// Takes the head off a question.
+/// Splits a message into its header and its request.
 pub(super) fn without_head<H: DeserializeOwned>(mut message: Bytes) -> Result<(H, Bytes), String> {
     let length: [u8; 2] = message
         .get(..2)
@@ -90,7 +90,7 @@ pub(super) fn refused(refusal: RoutingRefusal) -> Result<Bytes, String> {
     Ok(message.freeze())
 }
 
-/// What another node answered.
+/// Decodes another node's response or refusal.
 pub(super) fn outcome(mut message: Bytes) -> Result<Result<Bytes, RoutingRefusal>, String> {
     if message.is_empty() {
         return Err("the response is empty".to_owned());

@@ -1,4 +1,4 @@
-//! The vote of a node without a cluster, durable before others hear of it.
+//! The vote of a node without a cluster, which is durable before other nodes learn of it.
 
 use std::path::{Path, PathBuf};
 
@@ -44,7 +44,7 @@ impl FormationBallot {
         })
     }
 
-    /// Changes the state. If the vote changes, the change is on the disk before this returns; otherwise nothing has changed.
+    /// Changes the state. A changed vote is on disk before this returns; after an error, nothing has changed.
     pub(super) fn decide<T>(&self, decide: impl FnOnce(&mut Formation) -> T) -> Result<T, IdentityError> {
         let mut formation = self.formation.lock();
         let mut next = formation.clone();

@@ -1,10 +1,10 @@
-//! Names to addresses.
+//! Resolves the discovery names to addresses.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-/// Addresses that are asked in one round.
+/// The maximum number of addresses that are asked in one round.
 const ADDRESSES_MAX: usize = 256;
 const RESOLVE_TIMEOUT: Duration = Duration::from_secs(5);
 

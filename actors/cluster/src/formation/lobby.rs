@@ -1,4 +1,4 @@
-//! What a node without a cluster answers on its port for other nodes.
+//! The listener of a node without a cluster, on its port for other nodes.
 
 use std::sync::Arc;
 use std::time::Duration;

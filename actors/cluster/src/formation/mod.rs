@@ -8,8 +8,8 @@
 //! A node creates a cluster only if all of this holds:
 //! - Each discovered address has answered, and none belongs to a cluster. An address without an answer may be a member that is
 //!   starting or cut off.
-//! - The node has the votes of `initial_nodes` new nodes, itself included. A node votes for one founder; the vote is on its disk
-//!   before the founder hears of it.
+//! - The node has the votes of `initial_nodes` new nodes, itself included. A node votes for one founder; the
+//!   vote is on its disk before the founder learns of it.
 //!
 //! Two founders would need twice `initial_nodes` votes. So one cluster is certain while fewer nodes than that start for the first
 //! time, whatever DNS returns to each of them and however they are delayed or restarted. Beyond that number, the first rule still
@@ -19,13 +19,14 @@
 //! create a second cluster beside the first one. With this rule the pod finds too few new nodes, waits for a member and joins.
 //!
 //! # Why a formation does not get stuck
-//! All vote for the first node by name. Nodes that see different sets may vote differently; then the later candidate gives way: it
-//! withdraws its own vote, and a voter that hears so is free again. A candidate that is gone keeps its votes, because it may have
-//! created the cluster. They are free again once a node of its name has a new data folder.
+//! All nodes vote for the first node by name. Nodes that see different sets may vote differently; then the
+//! later candidate withdraws its own vote, and a voter that learns of this may vote again. A candidate that
+//! is gone keeps its votes, because it may have created the cluster. These votes are released once a node of
+//! its name has a new data folder.
 //!
 //! # Layout
-//! - `state`: the decisions, pure; `tests`: seeded schedules with faults; `ballot`: the durable vote; `lobby`: answers to other
-//!   new nodes; `discovery`: names to addresses; here: the questions
+//! - `state`: the decisions, pure; `tests`: seeded schedules with faults; `ballot`: the durable vote;
+//!   `lobby`: answers to other new nodes; `discovery`: names to addresses; here: the rounds of requests
 
 mod ballot;
 pub(crate) mod discovery;
@@ -59,7 +60,7 @@ const ASKED_TOGETHER: usize = 64;
 /// How often the log repeats why the node waits.
 const REPORT_INTERVAL: Duration = Duration::from_secs(30);
 
-/// What a node without a cluster brings along.
+/// The dependencies of a node that looks for its cluster.
 pub struct FormationDependencies {
     /// The data folder.
     pub data: PathBuf,
@@ -73,7 +74,8 @@ pub struct FormationDependencies {
     pub secrets: JoinSecretSource,
 }
 
-/// Waits until there is a cluster to join, and returns an invitation; or returns nothing once this node is to create the cluster.
+/// Waits until there is a cluster to join, and returns an invitation; or returns `None` once this node is
+/// elected to create the cluster.
 ///
 /// # Errors
 /// When the vote cannot be read or written, or no certificate can be created.
@@ -95,7 +97,7 @@ pub async fn find_cluster(parts: FormationDependencies) -> Result<Option<JoinStr
     }
 }
 
-/// What a round has led to.
+/// The outcome of a round.
 enum RoundOutcome {
     Invited(JoinString),
     Elected,

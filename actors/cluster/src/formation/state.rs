@@ -9,7 +9,7 @@ use crate::identity::{FormationStatus, NewNode};
 pub(super) enum FormationStep {
     /// A cluster exists.
     Join,
-    /// Ask all for their votes; then see [`Formation::is_elected`].
+    /// Request the votes of all nodes; then see [`Formation::is_elected`].
     RequestVotes,
     Wait(WaitReason),
 }
@@ -24,15 +24,15 @@ pub(super) enum WaitReason {
     TooFewNodes {
         found: usize,
     },
-    /// This node creates the cluster, or already has.
+    /// The given node creates the cluster, or already has.
     Founder(NewNode),
 }
 
-/// The votes cast when a round of questions began.
+/// The count of votes cast when a round began.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct VotingRound(u64);
 
-/// What a node without a cluster knows and has promised.
+/// The election state of a node without a cluster.
 #[derive(Debug, Clone)]
 pub(super) struct Formation {
     own: NewNode,
@@ -43,7 +43,7 @@ pub(super) struct Formation {
 }
 
 impl Formation {
-    /// `vote` is what the node had promised before it restarted.
+    /// `vote` is the vote that the node cast before it restarted.
     pub(super) fn new(own: NewNode, initial_nodes: usize, vote: Option<NewNode>) -> Self {
         Self {
             own,
@@ -83,7 +83,8 @@ impl Formation {
         VotingRound(self.votes_cast)
     }
 
-    /// Decides after a round. `heard` has an entry for each address, empty without an answer; the node may hear itself.
+    /// Decides after a round. `heard` has an entry for each address, `None` if it did not answer; this node's
+    /// own answer may be among them.
     pub(super) fn after_round(
         &mut self,
         round: VotingRound,
@@ -142,7 +143,7 @@ impl Formation {
     }
 }
 
-/// Whether a candidate no longer stands: it votes for another node or for none, or its data folder is new.
+/// Whether a candidate has withdrawn: it votes for another node or for none, or its data folder is new.
 fn has_withdrawn(candidate: &NewNode, peers: &BTreeMap<NewNode, Option<NewNode>>) -> bool {
     match peers.get(candidate) {
         Some(vote) => vote.as_ref() != Some(candidate),

@@ -116,14 +116,14 @@ impl World {
         node.formation.standing()
     }
 
-    /// One question, or the decision after the last one.
+    /// One request, or the decision after the last one.
     fn step(&mut self, number: usize, is_faulty: bool) {
         let Some(mut questions) = self.nodes[number].questions.take() else {
             return self.begin_questions(number, false);
         };
         if let Some(other) = questions.left.pop() {
             let own = self.nodes[number].own.clone();
-            // Lost on the way there, without an effect, or on the way back, with one.
+            // A lost request has no effect; a lost response leaves the request's effect.
             let (is_lost, is_answer_lost) = if is_faulty {
                 (self.random.u8(..100) < 5, self.random.u8(..100) < 3)
             } else {

@@ -1,4 +1,4 @@
-//! What runs placed actors on this node, by kind.
+//! The hosts that run placed actors on this node, by kind.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -31,7 +31,7 @@ impl PlacedCounts {
     }
 }
 
-/// The hosts of a node. They come one by one while the node starts.
+/// The hosts of a node. They register one by one while the node starts.
 pub(crate) struct EntityHosts {
     by_kind: RwLock<BTreeMap<EntityKind, Arc<dyn RawHost>>>,
     changes: watch::Sender<()>,
@@ -91,7 +91,7 @@ impl EntityHosts {
         self.by_kind.read().get(&kind).cloned()
     }
 
-    /// Tells when a host has come.
+    /// Notifies when a host has registered.
     pub fn changes(&self) -> watch::Receiver<()> {
         self.changes.subscribe()
     }
@@ -102,14 +102,14 @@ impl EntityHosts {
         PlacedCounts(counts.collect())
     }
 
-    /// Has all hosts finish their running work before they give their actors away.
+    /// Has all hosts finish their running work before they hand over their actors.
     pub async fn finish_work(&self, deadline: Deadline) {
         let hosts: Vec<_> = self.by_kind.read().values().cloned().collect();
         let finishing = hosts.iter().map(|host| host.finish_work(deadline));
         futures::future::join_all(finishing).await;
     }
 
-    /// Has all hosts keep to what the view allows, and ends when they do.
+    /// Has all hosts stop the actors that this node may not run in this view, and waits until they have.
     pub async fn settle(&self, view: &Arc<OwnershipView>, lease_held: bool) {
         let hosts: Vec<_> = {
             let by_kind = self.by_kind.read();

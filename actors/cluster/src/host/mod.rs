@@ -1,7 +1,7 @@
-//! What answers for the placed actors of a kind on a node.
+//! Hosts: each runs the placed actors of one kind on a node.
 //!
 //! # Layout
-//! - here: [`EntityHost`], which answers an [`EntityRequest`]; what a request comes with
+//! - here: [`EntityHost`], which answers an [`EntityRequest`]; the context of a request
 //! - `by_kind`: the hosts of this node
 
 mod by_kind;
@@ -28,7 +28,7 @@ pub use by_kind::PlacedCounts;
 /// A request to a placed actor. Its encoding and that of its response are released, and must not change.
 pub trait EntityRequest: Serialize + DeserializeOwned {
     type Response: Serialize + DeserializeOwned + 'static;
-    /// What may arrive before the response.
+    /// A partial result, which may arrive before the response.
     type Partial: DeserializeOwned;
 }
 
@@ -36,7 +36,7 @@ pub trait EntityRequest: Serialize + DeserializeOwned {
 pub trait EntityHost: Send + Sync + 'static {
     type Request: EntityRequest;
 
-    /// Answers a question to the actor with this key, which this node may act for; starts the actor if need be.
+    /// Answers a request to the actor with this key, which this node owns; starts the actor if need be.
     fn ask(
         &self,
         key: String,
@@ -44,14 +44,16 @@ pub trait EntityHost: Send + Sync + 'static {
         context: EntityContext,
     ) -> BoxFuture<'static, Result<<Self::Request as EntityRequest>::Response, ServiceError>>;
 
-    /// Membership or lease have changed. Stops all actors that are not `owned` (drained and stored, if that is possible in a short
-    /// time), and begins to start owned actors that run without a request. Ends once all actors that are not owned have stopped,
-    /// and does not wait for starts. After another change, the future is dropped and another call follows. After the end of a
-    /// lease, all actors must stop within 150 ms.
+    /// Called when the membership or the lease has changed. Stops all actors that are not `owned` (drained
+    /// and stored, if that is possible in a short time), and begins to start owned actors that run without a
+    /// request. Ends once all actors that are not owned have stopped, and does not wait for starts. After
+    /// another change, the future is dropped and another call follows. After a lease has expired, all actors
+    /// must stop within 150 ms.
     fn settle(&self, epoch: Epoch, owned: OwnershipCheck) -> BoxFuture<'static, ()>;
 
-    /// This node is about to give all its actors away. New work waits for their next node; ends when the running work is done, or at
-    /// the deadline. [`settle`](Self::settle) follows, and ends what is left.
+    /// Called before this node hands over all its actors. New work waits for their next owner. Completes when
+    /// the running work is done, or at the deadline. [`settle`](Self::settle) follows, and stops the
+    /// remaining work.
     fn finish_work(&self, _deadline: Deadline) -> BoxFuture<'static, ()> {
         Box::pin(async {})
     }
@@ -60,19 +62,19 @@ pub trait EntityHost: Send + Sync + 'static {
     fn count(&self) -> usize;
 }
 
-/// Returns whether this node may act for a key.
+/// Returns whether this node may run the actor with a key.
 pub type OwnershipCheck = Arc<dyn Fn(&str) -> bool + Send + Sync>;
 
-/// What a question comes with.
+/// The context of a request.
 #[derive(Debug)]
 pub struct EntityContext {
-    /// The node where it was asked.
+    /// The node that sent the request.
     pub from: NodeId,
-    /// Until when the answer is of use.
+    /// When the caller stops waiting.
     pub deadline: Deadline,
-    /// The step that asked. The task that answers is within it already.
+    /// The caller's span. The task that answers already runs in it.
     pub trace: Option<TraceContext>,
-    /// Takes the parts that come before the answer.
+    /// Sends partial results before the response.
     pub parts: PartialSender,
 }
 
@@ -81,7 +83,7 @@ pub struct EntityContext {
 #[error("the caller no longer reads partial results")]
 pub struct NobodyListens;
 
-/// Takes the parts of an answer before the answer is complete. A plain ask ignores them.
+/// Sends partial results before the response is complete. A plain ask discards them.
 #[derive(Debug)]
 pub struct PartialSender(PartsRoute);
 
@@ -115,10 +117,7 @@ impl PartialSender {
         Self(PartsRoute::Link(parts))
     }
 
-    /// Sends a part; waits while too many are on their way.
-    ///
-    /// # Errors
-    /// When the receiver is gone.
+    /// Sends a part; waits while too many are in flight.
     pub async fn send_bytes(&self, part: Bytes) -> Result<(), NobodyListens> {
         match &self.0 {
             PartsRoute::Nowhere => Ok(()),
@@ -127,10 +126,7 @@ impl PartialSender {
         }
     }
 
-    /// Encodes and sends a part; waits while too many are on their way. A part that is too large is left out.
-    ///
-    /// # Errors
-    /// When the receiver is gone.
+    /// Encodes and sends a part; waits while too many are in flight. A part that is too large is dropped.
     pub async fn send<P: Serialize + Sync>(&self, part: &P) -> Result<(), NobodyListens> {
         match wire::encode(part) {
             Ok(part) => self.send_bytes(part.into()).await,
@@ -142,10 +138,7 @@ impl PartialSender {
     }
 }
 
-/// Reads a question as its host expects it.
-///
-/// # Errors
-/// A [`ServiceError`] when the bytes are no such question.
+/// Decodes a request to a host.
 pub fn decode<Q: DeserializeOwned>(question: &[u8]) -> Result<Q, ServiceError> {
     wire::decode(question).map_err(|error| {
         ServiceError::new(
@@ -157,10 +150,7 @@ pub fn decode<Q: DeserializeOwned>(question: &[u8]) -> Result<Q, ServiceError> {
     })
 }
 
-/// The bytes of an answer.
-///
-/// # Errors
-/// A [`ServiceError`] when the answer cannot travel.
+/// Encodes a response.
 pub fn encode<A: Serialize>(answer: &A) -> Result<Bytes, ServiceError> {
     let encoded = wire::encode(answer);
     encoded.map(Bytes::from).map_err(|error| {

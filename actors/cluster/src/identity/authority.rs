@@ -13,7 +13,7 @@ use super::{Certificate, IdentityError, tls};
 
 /// How long a node's certificate is valid.
 const VALID_DAYS: i64 = 30;
-/// A certificate is valid a little before it was made, for nodes whose clocks lag.
+/// A certificate is backdated, for nodes whose clocks lag.
 const VALID_BEFORE_DAYS: i64 = 1;
 const DAY_S: i64 = 24 * 3600;
 
@@ -65,15 +65,15 @@ pub(super) fn certificate_from_pem(pem: &str) -> Result<Certificate, IdentityErr
         .map_err(|error| IdentityError::Certificate(error.to_string()))
 }
 
-/// Whether a third or less of a certificate's time is left; or more than it ever has: it was made while the clock was
-/// ahead, and may not be valid for others yet.
+/// Whether a third or less of a certificate's validity remains, or more than a new one has. In that case it
+/// was issued while the clock was ahead, and other nodes may not accept it yet.
 pub(super) fn is_renewal_due(valid_until_s: i64, now: jiff::Timestamp) -> bool {
     let left_s = valid_until_s - now.as_second();
     left_s <= VALID_DAYS * DAY_S / 3 || left_s > (VALID_DAYS + 1) * DAY_S
 }
 
 impl CertificateAuthority {
-    /// A new authority, valid for as long as certificates can say.
+    /// A new authority, whose certificate practically never expires.
     pub(super) fn create() -> Result<Self, IdentityError> {
         let key = new_key()?;
         let mut params = CertificateParams::default();
@@ -105,7 +105,7 @@ impl CertificateAuthority {
         self.issuer.key().serialize_pem()
     }
 
-    /// A certificate for a node of ours.
+    /// Issues a certificate for a key that this node holds.
     pub(super) fn issue(
         &self,
         node: NodeId,
@@ -116,8 +116,8 @@ impl CertificateAuthority {
         NodeCertificate::from_pem(&to_pem(&certificate), &key.serialize_pem())
     }
 
-    /// A certificate for who made this request and thereby proved that it has the key. Whatever else the request asks
-    /// for is ignored.
+    /// Issues a certificate for a signing request, which proves possession of the key. All other fields of
+    /// the request are ignored.
     pub(super) fn sign_request(
         &self,
         node: NodeId,
@@ -151,7 +151,7 @@ impl CertificateAuthority {
     }
 }
 
-/// A request for a certificate, which proves that who made it has the key.
+/// A certificate signing request, which proves possession of the key.
 pub(super) fn request(key: &KeyPair) -> Result<Vec<u8>, IdentityError> {
     let request = CertificateParams::default().serialize_request(key)?;
     Ok(request.der().to_vec())
@@ -194,7 +194,7 @@ impl NodeCertificate {
         PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(self.key.serialize_der()))
     }
 
-    /// When it ends, in seconds since 1970.
+    /// When the certificate expires, in seconds since 1970.
     pub(super) fn valid_until_s(&self) -> Result<i64, IdentityError> {
         let (_, parsed) = x509_parser::parse_x509_certificate(&self.certificate)
             .map_err(|error| IdentityError::Certificate(error.to_string()))?;

@@ -1,8 +1,9 @@
-//! How a newcomer exchanges a join string for an identity (`troupe-enrol/1`).
+//! Enrolment: a new node exchanges a join string for an identity (`troupe-enrol/1`).
 //!
-//! One exchange over TLS, in which only the member has a certificate: the newcomer sends the token and a signing request,
-//! the member has the token checked and used up by the cluster, and answers with a certificate, the authority, the
-//! cluster key and what the cluster tells newcomers. Each message is JSON behind its length in 4 bytes (big-endian).
+//! One exchange over TLS, in which only the member has a certificate. The new node sends the token and a
+//! signing request. The member has the cluster check and consume the token, and answers with a certificate,
+//! the authority, the cluster key and the list of members. Each message is JSON with a length prefix of 4
+//! bytes (big-endian).
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -27,7 +28,7 @@ use super::join_secret::JoinSecrets;
 use super::meeting::NewNode;
 use super::{ClusterIdentity, ClusterKey, EnrolError, IdentityError, tls};
 
-/// The longest exchange, on both sides.
+/// The timeout of the exchange, on both sides.
 pub const ENROL_TIMEOUT: Duration = Duration::from_secs(10);
 /// The largest message of the exchange.
 const MESSAGE_BYTES_MAX: u32 = 64 * 1024;
@@ -35,37 +36,37 @@ const MESSAGE_BYTES_MAX: u32 = 64 * 1024;
 /// A node that wants to join.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JoiningNode {
-    /// Its id, made by itself.
+    /// Its ID, which it generated itself.
     pub node: NodeId,
     /// The name that it requests.
     pub name: NodeName,
-    /// Which of its starts this is.
+    /// Its start count.
     pub generation: Generation,
     /// The version of its program.
     pub version: String,
-    /// The versions of the wire it speaks, from oldest to newest.
+    /// The oldest and the newest version of the wire protocol that it supports.
     pub wire_versions: (u16, u16),
     /// Where other nodes will reach it, as `host:port`.
     pub cluster_address: String,
     /// Where people and clients will reach it, as `host:port`.
     pub edge_address: String,
-    /// On which times its leases rest; nothing when it does not say.
+    /// The timing settings on which its leases depend, if it reports them.
     #[serde(default)]
     pub timing: Option<ClusterTiming>,
 }
 
-/// What the cluster tells a newcomer.
+/// The cluster's response to an admitted node.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EnrolGrant {
-    /// The members there are, the newcomer among them if it has been added already.
+    /// The current members, including the new node if it has been added already.
     pub members: Vec<Member>,
 }
 
-/// Why the cluster does not take a newcomer.
+/// Why the cluster refuses a new node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct JoinRefusal {
     pub code: Code,
-    /// What to tell the newcomer.
+    /// The message for the new node.
     pub detail: String,
 }
 
@@ -74,9 +75,9 @@ pub struct JoinRefusal {
 #[serde(transparent)]
 pub struct KeyFingerprint(pub(super) String);
 
-/// Decides about newcomers: checks a token, uses it up for the whole cluster, and says who the members are.
+/// Admits new nodes: checks a token, consumes it for the whole cluster, and returns the members.
 pub trait EnrolDesk: Send + Sync + 'static {
-    /// Takes a newcomer with this token, which has proven that it has this key, or refuses it.
+    /// Admits or refuses a node that presents this token and has proven possession of this key.
     fn admit(
         &self,
         token: TokenHash,
@@ -87,7 +88,7 @@ pub trait EnrolDesk: Send + Sync + 'static {
     /// Whether this node knows of an unused invitation with this token, as far as it can tell without asking others.
     fn knows(&self, token: TokenHash) -> bool;
 
-    /// The secrets with which nodes join by themselves, or why they cannot be read; nothing when no node may.
+    /// The join secrets, or why they cannot be read; `None` if joining with a secret is disabled.
     fn join_secrets(&self) -> Option<Result<JoinSecrets, String>> {
         None
     }
@@ -143,7 +144,7 @@ impl Drop for IssuedCredentials {
     }
 }
 
-/// What a newcomer has got.
+/// The credentials that an admitted node has received.
 pub(super) struct AcceptedJoin {
     pub authority: CertificateAuthority,
     pub cluster_key: ClusterKey,
@@ -202,7 +203,7 @@ async fn apply_at(
     let (configuration, name) = tls::newcomer(*join.fingerprint())?;
     let tcp = TcpStream::connect(address).await.map_err(unreachable)?;
     let connector = tokio_rustls::TlsConnector::from(configuration);
-    // A member that cannot prove who it is may be a leftover of another cluster: the next address may be right.
+    // A node that fails authentication may belong to another cluster: the next address may be right.
     let mut stream = connector.connect(name, tcp).await.map_err(unreachable)?;
     let key = authority::key_from_pem(key_pem)?;
     let application = JoinRequest {
@@ -237,11 +238,11 @@ async fn apply_at(
     }
 }
 
-/// The member's side: serves one newcomer, which has come from this address, on a stream whose TLS handshake is done. Says
-/// who was taken in. `known` is called when the newcomer shows a token that is known.
+/// The member's side: serves one new node from this address, on a stream whose TLS handshake is done. Returns
+/// the ID of the admitted node. `known` is called when the node presents a known token.
 ///
 /// # Errors
-/// When the newcomer does not keep to the protocol or is refused.
+/// When the new node violates the protocol or is refused.
 pub async fn answer_applicant<S: AsyncRead + AsyncWrite + Unpin>(
     identity: &ClusterIdentity,
     desk: &dyn EnrolDesk,
@@ -306,7 +307,7 @@ async fn decide(
     let request = STANDARD
         .decode(&application.request)
         .map_err(|_| refuse("the certificate request is not base64"))?;
-    // Before the token is used up: a request that cannot be signed must not cost the invitation.
+    // Sign before the token is consumed: a request that cannot be signed must not use up the invitation.
     let node = application.applicant.node;
     let failed = |error: IdentityError| refuse(&format!("cannot sign the certificate request ({error})"));
     let certificate = identity

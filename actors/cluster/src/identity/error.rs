@@ -1,4 +1,4 @@
-//! What can be wrong with identities and invitations.
+//! Errors of identities and invitations.
 
 use std::path::PathBuf;
 
@@ -7,7 +7,7 @@ use troupe_store::StoreError;
 
 use super::join::JoinStringError;
 
-/// Why an identity cannot be made, kept or used.
+/// Why an identity cannot be created, stored or used.
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
     /// A file cannot be read or written.
@@ -27,7 +27,7 @@ pub enum IdentityError {
     /// The system gives no random bytes.
     #[error("cannot get random bytes: {0}")]
     Random(String),
-    /// The invitation cannot be written.
+    /// The join string cannot be encoded.
     #[error(transparent)]
     Join(#[from] JoinStringError),
 }
@@ -55,13 +55,13 @@ impl Coded for IdentityError {
     }
 }
 
-/// Why a newcomer was not taken in.
+/// Why a new node was not admitted.
 #[derive(Debug, thiserror::Error)]
 pub enum EnrolError {
     /// The join string cannot be used.
     #[error(transparent)]
     Join(#[from] JoinStringError),
-    /// None of the members that the join string names can be reached and decides.
+    /// No member in the join string was reachable and able to decide.
     #[error(
         "no cluster member accepted this node: {0}. Check that a member of the cluster is running and reachable at one \
          of these addresses"
@@ -69,14 +69,14 @@ pub enum EnrolError {
     Unreachable(String),
     #[error("the cluster rejected this node: {detail}")]
     Refused {
-        /// The error's code there.
+        /// The code of the member's error.
         code: Code,
         detail: String,
     },
-    /// The other side did not keep to the protocol.
+    /// The other side violated the protocol.
     #[error("communication with {0} failed: {1}")]
     Protocol(String, String),
-    /// The identity cannot be made or kept.
+    /// The identity cannot be created or stored.
     #[error(transparent)]
     Identity(#[from] IdentityError),
 }

@@ -1,9 +1,9 @@
-//! What an operator carries from a member to a newcomer.
+//! The join string, which an operator copies from a member to a new node.
 //!
-//! A join string says where members listen, by which authority they are known, and a token that works once. It is
-//! base64url without padding of: version (1 byte), expiry (8 bytes, seconds since 1970), fingerprint (32), token (32),
-//! addresses (each a length in 1 byte and the text), and the first 4 bytes of the SHA-256 of all that, which tells a
-//! string that was cut or mistyped.
+//! A join string has the addresses of members, the fingerprint of their authority, and a single-use token. It
+//! is base64url without padding of: version (1 byte), expiry (8 bytes, seconds since 1970), fingerprint (32),
+//! token (32), addresses (each a length in 1 byte and the text), and the first 4 bytes of the SHA-256 of all
+//! that, which detect a truncated or mistyped string.
 
 use std::fmt;
 use std::str::FromStr;
@@ -33,7 +33,7 @@ pub struct JoinString {
     valid_until_s: i64,
 }
 
-/// The SHA-256 of an invitation's token: what the cluster keeps of it.
+/// The SHA-256 of an invitation's token; the cluster stores only this hash.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct TokenHash([u8; SECRET_BYTES]);
@@ -45,7 +45,7 @@ pub enum JoinStringError {
         "invalid join string. Run `troupe node invite` on a member of the cluster, and copy the whole string"
     )]
     Foreign,
-    /// Cut or mistyped.
+    /// Truncated or mistyped.
     #[error("the join string is incomplete or damaged; copy the whole string")]
     Damaged,
     /// Made by a later version.
@@ -56,7 +56,7 @@ pub enum JoinStringError {
     Version(u8),
     #[error("the join string expired {minutes} min ago; create another with `troupe node invite`")]
     Expired { minutes: i64 },
-    /// Cannot be written.
+    /// The addresses cannot be encoded.
     #[error(
         "a join string can have 1 to {ADDRESSES_MAX} addresses of up to 255 bytes each, but {0} were given"
     )]
@@ -118,7 +118,7 @@ impl JoinString {
         &self.token
     }
 
-    /// What the cluster keeps of the token.
+    /// The hash under which the cluster stores the token.
     pub fn token_hash(&self) -> TokenHash {
         TokenHash::of(self.token.as_slice())
     }
@@ -127,10 +127,7 @@ impl JoinString {
         jiff::Timestamp::from_second(self.valid_until_s).unwrap_or(jiff::Timestamp::MAX)
     }
 
-    /// Refuses one that is too old.
-    ///
-    /// # Errors
-    /// [`JoinStringError::Expired`].
+    /// Fails if the join string has expired.
     pub fn check_time(&self, now: jiff::Timestamp) -> Result<(), JoinStringError> {
         match now.as_second() - self.valid_until_s {
             late_s if late_s > 0 => Err(JoinStringError::Expired { minutes: late_s / 60 }),
@@ -171,7 +168,8 @@ impl FromStr for JoinString {
         let is_whole = Sha256::digest(content)[..CHECK_BYTES] == check[..];
         let (version, rest) = content.split_first().ok_or(JoinStringError::Foreign)?;
         if !is_whole {
-            // The first byte tells a cut join string from other text, of which one in 256 begins alike.
+            // The first byte distinguishes a truncated join string from other text, except in one case of
+            // 256.
             return Err(match *version {
                 VERSION => JoinStringError::Damaged,
                 _ => JoinStringError::Foreign,

@@ -1,8 +1,9 @@
 //! The secret that nodes share to join a cluster by themselves, and proofs of knowing it.
 //!
-//! The secret never travels. Both sides of a TLS connection derive a proof from the secret and the keys of that connection
-//! (exporter, RFC 8446, section 7.5). A program between two nodes has two connections with different keys, so a proof that it
-//! forwards is wrong. That replaces the check of certificates: a new node knows no authority yet.
+//! The secret is never sent. Both sides of a TLS connection derive a proof from the secret and the keys of
+//! that connection (exporter, RFC 8446, section 7.5). A man in the middle has two connections with different
+//! keys, so a proof that it forwards is wrong. That replaces the check of certificates: a new node knows no
+//! authority yet.
 //!
 //! A server that a new node contacts receives a proof and can test guesses offline. The minimum length makes this hopeless for
 //! a random secret.
@@ -49,7 +50,7 @@ pub(super) enum ConnectionSide {
 }
 
 impl ConnectionSide {
-    /// Different labels, so that an answer cannot repeat the proof of the question.
+    /// Different labels, so that the answering side cannot reflect the asking side's proof.
     fn label(self) -> &'static [u8] {
         match self {
             Self::Asking => b"EXPORTER-troupe-join-asking",
@@ -94,8 +95,8 @@ impl JoinSecrets {
         proofs.collect()
     }
 
-    /// The secret that one of these proofs belongs to. The comparison may take any time: a proof is valid for one connection, so
-    /// there is no second guess.
+    /// The secret that one of these proofs belongs to. The comparison need not take constant time: a proof is
+    /// valid for one connection, so there is no second guess.
     pub(super) fn proven_by(
         &self,
         proofs: &[String],
@@ -142,9 +143,6 @@ impl JoinSecretSource {
     }
 
     /// The secrets that are valid now.
-    ///
-    /// # Errors
-    /// Why their file cannot be used.
     pub fn read(&self) -> Result<JoinSecrets, String> {
         (self.0)()
     }

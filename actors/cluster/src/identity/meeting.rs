@@ -1,9 +1,9 @@
-//! How nodes that share a join secret find out about each other (`troupe-meet/1`).
+//! How nodes that share a join secret discover each other (`troupe-meet/1`).
 //!
-//! One exchange over TLS: a node without a cluster proves that it knows the secret and asks; the other side proves the same and
-//! answers. A node without a cluster says for which node it votes as the founder of a new one (see
-//! [`formation`](crate::formation)); a member can create an invitation, with which the new node then enrols as with any other.
-//! Each message is JSON behind its length in 4 bytes (big-endian).
+//! One exchange over TLS: a node without a cluster proves that it knows the secret and asks; the other side
+//! proves the same and answers. A node without a cluster says for which node it votes as the founder of a new
+//! one (see [`formation`](crate::formation)); a member can create an invitation, with which the new node then
+//! enrols as with any other. Each message is JSON with a length prefix of 4 bytes (big-endian).
 
 use std::fmt::{self, Display};
 use std::net::SocketAddr;
@@ -28,7 +28,7 @@ use super::join::JoinString;
 use super::join_secret::{self, ConnectionSide, JoinSecrets};
 use super::tls::{self, PortProtocol};
 
-/// The longest exchange, on both sides. A member may have to remove the former node of the same name.
+/// The timeout of the exchange, on both sides. A member may have to remove the former node of the same name.
 const MEET_TIMEOUT: Duration = Duration::from_secs(15);
 /// How long a connection may take to open.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -47,19 +47,19 @@ impl Display for NewNode {
     }
 }
 
-/// What a node wants from another one.
+/// The request of a node without a cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum MeetingRequest {
-    /// To know what the other node is.
+    /// Asks for the other node's [`FormationStatus`].
     Introduce,
-    /// Its vote as the founder of a cluster.
+    /// Asks for a vote for the sender as the founder of a cluster.
     Vote,
-    /// An invitation from a member.
+    /// Asks a member for an invitation.
     Invite,
 }
 
-/// What a node is.
+/// Whether a node belongs to a cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum FormationStatus {
@@ -68,7 +68,7 @@ pub enum FormationStatus {
     /// It belongs to none.
     New {
         own: NewNode,
-        /// The node that it wants to create the cluster.
+        /// The node for which it votes as the founder.
         vote: Option<NewNode>,
     },
 }
@@ -201,9 +201,6 @@ pub async fn meet(
 }
 
 /// Answers one node on a stream whose TLS handshake is done. `known` is called once the node has proven that it knows a secret.
-///
-/// # Errors
-/// [`MeetingError`].
 pub async fn answer_meeting<Replying: Future<Output = MeetingReply>>(
     secrets: &JoinSecrets,
     known: impl FnOnce(),
@@ -236,10 +233,10 @@ pub async fn answer_meeting<Replying: Future<Output = MeetingReply>>(
         .unwrap_or_else(|_| Err(failed(NO_RESPONSE)))
 }
 
-/// Answers one node at a member.
+/// As [`answer_meeting`], on a member of a cluster.
 ///
 /// # Errors
-/// [`MeetingError`], also when this node lets no nodes join by themselves.
+/// [`MeetingError`], also when this node has no join secret.
 pub async fn answer_meeting_as_member(
     desk: &dyn EnrolDesk,
     known: impl FnOnce(),
@@ -262,9 +259,6 @@ pub async fn answer_meeting_as_member(
 }
 
 /// The TLS configuration of a node that belongs to no cluster: with a certificate of its own, which others do not check.
-///
-/// # Errors
-/// When the certificate cannot be created.
 pub fn new_node_configuration(node: NodeId) -> Result<Arc<ServerConfig>, IdentityError> {
     let authority = CertificateAuthority::create()?;
     let certificate = authority.issue(node, &authority::new_key()?, clock::precise())?;

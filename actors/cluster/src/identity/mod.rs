@@ -1,16 +1,17 @@
-//! Who a node is, and how it proves that it belongs to its cluster.
+//! A node's identity, and how the node proves that it belongs to its cluster.
 //!
 //! # Layout
 //! - [`ClusterIdentity`] (this file): the node's certificate, the cluster's authority and key, kept in one private file
-//! - [`NodeRecord`]: id, name and count of starts of a node
-//! - [`JoinString`]: what an operator carries from a member to a newcomer
+//! - [`NodeRecord`]: a node's ID, name and generation (start count)
+//! - [`JoinString`]: the invitation that an operator copies from a member to a new node
 //! - `enrol`: how a newcomer exchanges the join string for an identity, both sides
-//! - [`JoinSecrets`]: what replaces the join string for nodes that join by themselves; `meeting`: how they ask others
+//! - [`JoinSecrets`]: replace the join string for nodes that join by themselves; `meeting`: how such nodes
+//!   discover others
 //! - `authority`: the certificates themselves; `tls`: their use by rustls
 //!
-//! Every node holds the authority's key, so that any of them can enrol others and renew its own certificate: there is no
-//! node without which the cluster could not go on. Who takes a node's data folder therefore has the cluster; the files are
-//! their owner's alone.
+//! Every node holds the authority's key, so that any of them can enrol others and renew its own certificate:
+//! no node is a single point of failure. Access to a node's data folder therefore gives control of the
+//! cluster, and only the owner of the files may read them.
 //!
 //! Certificates are short-lived and renewed when a third of their time is left. Links that are open stay open; new
 //! handshakes use the new certificate.
@@ -98,7 +99,7 @@ fn random<const N: usize>() -> Result<[u8; N], IdentityError> {
     Ok(bytes)
 }
 
-/// `cluster/identity.json`: one file, so that it is there whole or not at all.
+/// `cluster/identity.json`: one file, so that it is written atomically.
 #[derive(Serialize, Deserialize)]
 #[cfg_attr(test, derive(Debug))]
 struct IdentityFile {
@@ -110,13 +111,13 @@ struct IdentityFile {
     key: String,
 }
 
-/// What proves that this node belongs to its cluster, and lets it enrol others.
+/// The credentials that prove that this node belongs to its cluster, and let it enrol others.
 pub struct ClusterIdentity {
     node: NodeId,
     file: PathBuf,
     authority: CertificateAuthority,
     cluster_key: ClusterKey,
-    /// When the certificate in use ends, in seconds since 1970; also the lock of renewals.
+    /// When the current certificate expires, in seconds since 1970. The lock also serialises renewals.
     valid_until_s: Mutex<i64>,
     configurations: ArcSwap<TlsConfigurations>,
 }
@@ -158,9 +159,6 @@ impl ClusterIdentity {
     }
 
     /// Founds a cluster: makes its authority and key, and this node's certificate.
-    ///
-    /// # Errors
-    /// When the files cannot be written.
     pub fn create(data: &Path, node: NodeId) -> Result<Arc<Self>, IdentityError> {
         let authority = CertificateAuthority::create()?;
         let cluster_key = ClusterKey::random()?;
@@ -169,9 +167,6 @@ impl ClusterIdentity {
     }
 
     /// Joins a cluster: exchanges a join string for an identity.
-    ///
-    /// # Errors
-    /// See [`EnrolError`].
     pub async fn enrol(
         data: &Path,
         applicant: &JoiningNode,
@@ -232,7 +227,7 @@ impl ClusterIdentity {
         }))
     }
 
-    /// Whose identity it is.
+    /// The node that has this identity.
     pub fn node(&self) -> NodeId {
         self.node
     }
@@ -242,8 +237,8 @@ impl ClusterIdentity {
         &self.cluster_key
     }
 
-    /// An invitation for one newcomer, to be found at one of these addresses of members (`host:port`), and the hash
-    /// under which its token is kept until it is used.
+    /// Creates a join string with these addresses of members (`host:port`), and the hash under which its
+    /// token is stored.
     ///
     /// # Errors
     /// When the system gives no random bytes, or there are too many addresses.
@@ -259,7 +254,7 @@ impl ClusterIdentity {
         Ok((join, hash))
     }
 
-    /// What names the cluster, as long as it exists: the SHA-256 of its authority's certificate, in hexadecimal digits.
+    /// The cluster's permanent identifier: the SHA-256 of its authority's certificate, in hex.
     pub fn fingerprint(&self) -> String {
         hex::encode(authority::fingerprint(self.authority.certificate()))
     }
@@ -295,12 +290,12 @@ impl ClusterIdentity {
         Ok(true)
     }
 
-    /// What a listener tells a peer that wants this protocol.
+    /// The TLS configuration for accepting a connection with this protocol.
     pub fn server_configuration(&self, protocol: PortProtocol) -> Arc<ServerConfig> {
         self.configurations.load().server(protocol)
     }
 
-    /// How another node is dialled for this protocol.
+    /// The TLS configuration for dialling another node with this protocol.
     pub fn client_configuration(&self, protocol: PortProtocol) -> Arc<ClientConfig> {
         self.configurations.load().client(protocol)
     }
@@ -360,5 +355,5 @@ fn write(
     Ok(files::write_private(file, &text)?)
 }
 
-/// A certificate as it travels.
+/// A certificate in DER.
 type Certificate = CertificateDer<'static>;

@@ -1,4 +1,4 @@
-//! Id, name and count of starts of a node, kept in its data folder.
+//! A node's ID, name and generation (start count), stored in its data folder.
 
 use std::path::{Path, PathBuf};
 
@@ -14,24 +14,21 @@ const FILE: &str = "node.json";
 /// The longest part of a host name in a node's name, in bytes.
 const HOST_BYTES_MAX: usize = 24;
 
-/// A node as it knows itself: `cluster/node.json`.
+/// A node's own record: `cluster/node.json`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeRecord {
     /// Made at the first start.
     pub id: NodeId,
-    /// What people call it: as the setting says, else from the host name and kept.
+    /// From the setting; otherwise derived from the host name at the first start.
     pub name: NodeName,
-    /// Which of its starts this is, from 1.
+    /// The node's start count, from 1.
     pub generation: Generation,
 }
 
 impl NodeRecord {
-    /// Begins a start of the node: stores its number before other nodes learn of the start.
+    /// Increments the node's generation, and stores it before other nodes learn of the start.
     ///
-    /// `known` is the id of a node that had one before this file existed; `name` what the setting says.
-    ///
-    /// # Errors
-    /// When the file cannot be read or written, or is damaged.
+    /// `known` is the ID of a node that had one before this file existed; `name` is the configured name.
     pub fn begin_start(
         data: &Path,
         known: Option<NodeId>,
@@ -54,9 +51,6 @@ impl NodeRecord {
     }
 
     /// As [`begin_start`](Self::begin_start), when the node has been started before; nothing when it has not.
-    ///
-    /// # Errors
-    /// The same as for [`begin_start`](Self::begin_start).
     pub fn begin_next_start(data: &Path, name: Option<NodeName>) -> Result<Option<Self>, IdentityError> {
         let Some(kept) = Self::read(data)? else {
             return Ok(None);
@@ -71,9 +65,6 @@ impl NodeRecord {
     }
 
     /// The node to which a data folder belongs; nothing when it has never been started.
-    ///
-    /// # Errors
-    /// When the file cannot be read, or is damaged.
     pub fn read(data: &Path) -> Result<Option<Self>, IdentityError> {
         let Some(text) = files::read_private(&file(data))? else {
             return Ok(None);

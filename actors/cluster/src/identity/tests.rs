@@ -17,7 +17,7 @@ fn node(number: u128) -> NodeId {
     NodeId::from_ulid(Ulid(number))
 }
 
-/// Takes each token once.
+/// Accepts each token once.
 #[derive(Clone, Default)]
 struct Desk(Arc<Mutex<Vec<TokenHash>>>);
 
@@ -59,7 +59,7 @@ fn applicant(number: u128) -> JoiningNode {
     }
 }
 
-/// Refuses all and remembers with which keys they came.
+/// Refuses all nodes and records their keys.
 #[derive(Clone, Default)]
 struct Doorman(Arc<Mutex<Vec<KeyFingerprint>>>);
 

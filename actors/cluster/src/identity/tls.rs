@@ -18,7 +18,7 @@ use super::{Certificate, IdentityError};
 /// The protocol on a connection to the node port, agreed on during the TLS handshake (ALPN).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PortProtocol {
-    /// A link: asks, tells and streams. Certificates on both sides.
+    /// A link: requests, one-way messages and streams. Certificates on both sides.
     Link,
     /// HTTP between nodes. Certificates on both sides.
     Http,
@@ -39,7 +39,7 @@ impl PortProtocol {
         }
     }
 
-    /// The first of the names that a client offers which is known.
+    /// The first known protocol among those that a client offers.
     pub fn of_offer<'a>(mut names: impl Iterator<Item = &'a [u8]>) -> Option<Self> {
         let known = [Self::Link, Self::Http, Self::Enrol, Self::Meet];
         names.find_map(|name| known.into_iter().find(|protocol| protocol.name() == name))
@@ -75,10 +75,7 @@ pub fn any_server_name() -> Result<ServerName<'static>, IdentityError> {
     ServerName::try_from(ANY_NODE).map_err(|error| IdentityError::Certificate(error.to_string()))
 }
 
-/// Whose certificate it is. The handshake has checked that the authority issued it.
-///
-/// # Errors
-/// When it is no node's.
+/// The node that a certificate names. The handshake has checked that the authority issued it.
 pub fn node_of(certificate: &CertificateDer<'_>) -> Result<NodeId, IdentityError> {
     let refuse = |reason: String| IdentityError::Certificate(reason);
     let (_, parsed) =
@@ -201,14 +198,16 @@ fn client(
     Ok(Arc::new(configuration))
 }
 
-/// How a newcomer, who only knows the authority's fingerprint, dials a member; and by which name.
+/// The TLS configuration and server name with which a new node dials a member. The new node knows only the
+/// authority's fingerprint.
 pub(super) fn newcomer(
     fingerprint: [u8; 32],
 ) -> Result<(Arc<ClientConfig>, ServerName<'static>), IdentityError> {
     without_certificate(Some(fingerprint), PortProtocol::Enrol)
 }
 
-/// How a node dials another one of which it knows nothing. The two prove a join secret to each other instead.
+/// The TLS configuration and server name for dialling an unknown node. The two nodes authenticate with a join
+/// secret instead of certificates.
 pub(super) fn unknown_node() -> Result<(Arc<ClientConfig>, ServerName<'static>), IdentityError> {
     without_certificate(None, PortProtocol::Meet)
 }

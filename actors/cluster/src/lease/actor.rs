@@ -26,7 +26,7 @@ use crate::log::{LogHandle, Term};
 use crate::membership::MembershipHandle;
 use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, Reply, TimerHandle};
 
-/// How often the actor looks at the clock at least, and while an epoch is being cleared.
+/// The longest interval between two ticks; and the shorter one while an epoch is being cleared.
 const TICK_MAX: Duration = Duration::from_millis(50);
 const TICK_CLEARING: Duration = Duration::from_millis(10);
 /// How long the leader may take to have its leadership confirmed, or to apply committed entries.
@@ -36,7 +36,7 @@ const EARLY_MAX: usize = 256;
 /// How long the hosts may take to stop everything when the node stops.
 const SETTLE_BEFORE_LEAVING: Duration = Duration::from_secs(2);
 
-/// What the lease's actor works with.
+/// The dependencies of the lease's actor.
 #[derive(Clone)]
 pub(crate) struct LeaseDependencies {
     pub shared: Arc<ClusterContext>,
@@ -44,8 +44,8 @@ pub(crate) struct LeaseDependencies {
     pub links: LinksHandle,
     pub membership: MembershipHandle,
     pub timing: LeaseTiming,
-    /// The last round on the strength of which this node gave leases, whichever life of the actor did; when this process
-    /// began to take part, if there was none.
+    /// The time of the last confirmed round on which this node based leases; initially, when this process
+    /// entered the cluster. Survives restarts of the actor.
     pub own_round_at: Arc<Mutex<Instant>>,
 }
 
@@ -59,16 +59,17 @@ pub(crate) struct LeaseActor {
     /// Requests that came after the election, before this node could grant leases.
     early: Vec<LeaseRequest>,
     renewed_at: Option<Instant>,
-    /// Whether the last answer was a lease: the next renewal has time.
+    /// Whether the last renewal was granted; otherwise the next one is due sooner.
     is_granted: bool,
     timer: Option<TimerHandle>,
     /// When the next tick is due.
     tick_at: Option<Instant>,
     /// Total delay of the ticks since the last renewal: the time for which this node waited for a processor.
     waited: Duration,
-    /// Of the last message.
+    /// The clock reading at the last message, to detect a suspend.
     reading: ClockReading,
-    /// When the machine was found to have been suspended. Answers to anything that was sent before count for nothing.
+    /// When a suspend of the machine was last detected. Responses to requests from before that time are
+    /// ignored.
     woke_at: Option<Instant>,
 }
 
@@ -202,7 +203,8 @@ impl Actor for LeaseActor {
         Ok(())
     }
 
-    /// A node that stops gives its lease back when nothing acts any more, so that others need not wait for its end.
+    /// A node that stops releases its lease once its placed actors have stopped, so that other nodes need not
+    /// wait for the lease to expire.
     async fn stopped(&mut self, reason: &ExitReason) {
         if !reason.is_clean() {
             return;
@@ -255,7 +257,8 @@ impl LeaseActor {
             .unwrap_or_default()
     }
 
-    /// The machine was suspended while the other nodes ran on. This node starts over, as holder and as leader.
+    /// The machine was suspended while the other nodes kept running. Resets this node's state as holder and
+    /// as grantor.
     fn woke(&mut self, suspended_for: Duration, now: Instant, ctx: &Context<Self>) {
         let suspended_ms = suspended_for.as_millis() as u64;
         tracing::warn!(
@@ -314,7 +317,7 @@ impl LeaseActor {
         self.timer = Some(ctx.send_after(next, LeaseMessage::Tick));
     }
 
-    /// When the leader is to be asked again; nothing before it was asked at all.
+    /// When the next renewal is due; `None` before the first.
     fn renewal_due(&self) -> Option<Instant> {
         let renew_every = if self.is_granted {
             self.parts.timing.renew_every
@@ -344,7 +347,7 @@ impl LeaseActor {
         }
     }
 
-    /// Asks the leader. Several questions may be under way: one that is lost must not keep the next waiting.
+    /// Sends a renewal to the leader. Several may be in flight: a lost one must not delay the next.
     fn renew(&mut self, now: Instant, ctx: &Context<Self>) {
         let Some((leader, _)) = self.leader else { return };
         self.renewed_at = Some(now);
@@ -390,7 +393,8 @@ impl LeaseActor {
         let view = self.holder.view();
         let is_replaced = membership.epoch <= view.epoch() && membership != view.membership;
         if is_replaced {
-            // The leader's state has taken the place of this node's: nothing that was known of later epochs holds.
+            // The leader's state has replaced this node's, so all that this node knew of later epochs is
+            // invalid.
             self.holder = LeaseHolder::new(view.node_id, membership).after_lapses(view.lapses + 1);
             self.publish();
         } else if self.holder.adopt(membership) {
@@ -406,12 +410,13 @@ impl LeaseActor {
         }
     }
 
-    /// Publishes the addresses for which this node may act.
+    /// Publishes the ownership view and the lease.
     fn publish(&self) {
         let shared = &self.parts.shared;
         let view = self.holder.view();
         let epoch = view.epoch();
-        // A lease that is over ends before the new picture shows, one that begins does so after.
+        // A lost lease is withdrawn before the new view is published; a new lease is published after the
+        // view.
         if self.holder.until().is_none() {
             shared.lease.set(None);
         }

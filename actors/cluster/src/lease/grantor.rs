@@ -1,4 +1,5 @@
-//! The leader's side of leases, pure: who gets one, and when an epoch is cleared. One for each turn as leader.
+//! The leader's side of leases, pure: which node gets a lease, and when an epoch is cleared. There is one
+//! grantor for each term as leader.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -10,11 +11,11 @@ use troupe_protocol::id::NodeId;
 use super::LeaseTiming;
 use super::wire::{RenewalRequest, RenewalResponse};
 
-/// What the leader is to do. `W` is where an answer goes.
+/// An effect that the leader must perform. `W` is the reply channel.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum GrantorEffect<W> {
-    /// Have a majority confirm the leadership; [`LeaseGrantor::round_done`] takes the outcome. What waits for an urgent one waits
-    /// for nothing else.
+    /// Have a majority confirm the leadership; [`LeaseGrantor::round_done`] takes the outcome. An urgent
+    /// round is sent at once.
     StartRound {
         is_urgent: bool,
     },
@@ -27,14 +28,14 @@ pub(crate) enum GrantorEffect<W> {
 #[derive(Debug, Clone, Copy)]
 struct LeaseHolder {
     settled: Epoch,
-    /// When it surely has stopped, if it does not renew.
+    /// When the node has certainly stopped its placed actors, unless it renews its lease.
     gone_at: Instant,
 }
 
-/// A confirmation of the leadership, under way or done.
+/// A round in which a majority confirms the leadership, in progress or done.
 #[derive(Debug, Clone, Copy)]
 struct ConfirmationRound {
-    /// When it was asked for; once it is confirmed, when what the majority confirmed was sent, which was later.
+    /// When the round was requested; once it is confirmed, the later time at which its heartbeats were sent.
     at: Instant,
     /// The cleared epoch at the start of the round; certain once the round is confirmed.
     cleared: Epoch,
@@ -47,30 +48,31 @@ struct PendingRenewal<W> {
     to: W,
 }
 
-/// How a turn as leader began.
+/// How a term as leader began.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct TurnBegin {
-    /// The election was before that.
+    /// A time at or after the election.
     pub elected_at: Instant,
-    /// Whether voters had heard of no leader for [`LeaseTiming::silence_before_election`] then.
+    /// Whether the voters had heard from no leader for [`LeaseTiming::silence_before_election`] before the
+    /// election.
     pub after_silence: bool,
-    /// No round on the strength of which this node gave leases in earlier turns was later: the last one, or the start of the
-    /// process.
+    /// An upper bound for the rounds on which this node based leases in earlier terms: the last such round,
+    /// or the start of the process.
     pub own_round_at: Instant,
 }
 
 /// The leader's side of leases.
 pub(crate) struct LeaseGrantor<W> {
     timing: LeaseTiming,
-    /// When the leases that other leaders gave are over.
+    /// When the leases that other leaders granted have expired.
     others_over_at: Instant,
-    /// When the leases that this node gave in earlier turns are over.
+    /// When the leases that this node granted in earlier terms have expired.
     own_former_over_at: Instant,
-    /// The epoch when the turn began: no predecessor has cleared a later one.
+    /// The epoch when the term began: no predecessor has cleared a later one.
     floor: Epoch,
     applied: Epoch,
     members: BTreeSet<NodeId>,
-    /// The nodes that got a lease in this turn, which ends their leases from earlier turns.
+    /// The nodes that got or released a lease in this term, which ends their leases from earlier terms.
     served: BTreeSet<NodeId>,
     holders: BTreeMap<NodeId, LeaseHolder>,
     cleared: Epoch,
@@ -82,7 +84,8 @@ pub(crate) struct LeaseGrantor<W> {
 }
 
 impl<W> LeaseGrantor<W> {
-    /// A turn that began as said, by a node that has since applied all that was committed before.
+    /// The grantor for a new term. This node must have applied all entries that were committed before the
+    /// term.
     pub fn new(timing: LeaseTiming, begin: TurnBegin, applied: &Membership) -> Self {
         let silence = if begin.after_silence {
             timing.silence_before_election
@@ -116,12 +119,13 @@ impl<W> LeaseGrantor<W> {
         to: W,
         now: Instant,
     ) -> Vec<GrantorEffect<W>> {
-        // A later epoch than the leader knows is of a state that is about to be replaced.
+        // An epoch beyond the leader's comes from a diverged state that is about to be replaced; ignore it.
         if renewal.cleared <= self.applied {
             self.cleared = self.cleared.max(renewal.cleared);
             self.certain = self.certain.max(renewal.cleared);
         }
-        // What a holder has given up counts at once, so that the round which renews its lease can clear the epoch.
+        // A holder's settled epoch counts at once, so that the round that renews its lease can also clear the
+        // epoch.
         if let (Some(holder), Some(settled)) = (self.holders.get_mut(&node), renewal.settled) {
             holder.settled = holder.settled.max(settled);
         }
@@ -160,7 +164,7 @@ impl<W> LeaseGrantor<W> {
         self.advance(now).into_iter().collect()
     }
 
-    /// A node has stopped acting for ever and gives its lease back.
+    /// A node has stopped all its placed actors for good, and releases its lease.
     pub fn left(&mut self, node: NodeId, now: Instant) -> Vec<GrantorEffect<W>> {
         self.holders.remove(&node);
         self.served.insert(node);
@@ -176,7 +180,7 @@ impl<W> LeaseGrantor<W> {
         self.certain < self.applied
     }
 
-    /// The round is over: when that was sent which a majority has followed, if one has.
+    /// The round has ended. `confirmed` is when its heartbeats were sent, if a majority acknowledged them.
     pub fn round_done(&mut self, confirmed: Option<Instant>, now: Instant) -> Vec<GrantorEffect<W>> {
         let Some((round, served)) = self.running.take() else {
             return Vec::new();
@@ -197,7 +201,7 @@ impl<W> LeaseGrantor<W> {
             self.certain = round.cleared;
             effects.push(GrantorEffect::Announce(round.cleared));
         }
-        // Who came while the round was under way need not wait for another.
+        // Renewals that arrived during the round need not wait for another.
         let came_meanwhile = if self.still_serves(&round, now) {
             std::mem::take(&mut self.waiting)
         } else {
@@ -224,7 +228,8 @@ impl<W> LeaseGrantor<W> {
         now.saturating_duration_since(round.at) <= self.timing.round_serves
     }
 
-    /// The length counts from the arrival of the request. The node counts from when it sent the request, which was earlier.
+    /// Grants or refuses a lease. Its duration counts from the arrival of the request; the node counts from
+    /// when it sent the request, which was earlier.
     fn decide(
         &mut self,
         node: NodeId,
@@ -242,7 +247,8 @@ impl<W> LeaseGrantor<W> {
             .holders
             .entry(node)
             .or_insert(LeaseHolder { settled, gone_at });
-        // A node without a lease acts for nothing, so its report counts even if it has settled for a later epoch before.
+        // A node without a lease runs no placed actor, so its report counts even if it has settled for a
+        // later epoch before.
         holder.settled = if renewal.has_lease {
             holder.settled.max(settled)
         } else {
@@ -280,7 +286,8 @@ impl<W> LeaseGrantor<W> {
             cleared: self.cleared,
         };
         self.running = Some((round, std::mem::take(&mut self.waiting)));
-        // At the begin of a turn, leases of the former turn run out. While an epoch is cleared, some addresses have no owner.
+        // Urgent at the start of a term, because the former term's leases are about to expire; and while an
+        // epoch is being cleared, because some addresses have no owner.
         let is_urgent = self.confirmed.is_none() || round.cleared > self.certain;
         Some(GrantorEffect::StartRound { is_urgent })
     }

@@ -1,4 +1,4 @@
-//! The holder's side of a lease: which addresses this node may act for. Without I/O.
+//! The holder's side of a lease: for which addresses this node may run placed actors. Without I/O.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use troupe_protocol::id::NodeId;
 use super::wire::RenewalRequest;
 use crate::view::{Owners, OwnershipView};
 
-/// Epochs that may follow each other while none is cleared; at one more the lease is given up.
+/// The maximum number of consecutive uncleared epochs; beyond it, the node gives up its lease.
 const UNCLEARED_EPOCHS_MAX: usize = 64;
 
 /// What a node knows about its own lease.
@@ -45,7 +45,7 @@ impl LeaseHolder {
         self
     }
 
-    /// The log has come to a new membership. Answers whether it is new.
+    /// Adopts a membership from the log. Returns whether it is newer than the current one.
     pub fn adopt(&mut self, membership: Arc<Membership>) -> bool {
         if membership.epoch <= self.membership.epoch {
             return false;
@@ -67,7 +67,7 @@ impl LeaseHolder {
         self.membership.members.keys().eq([&self.node_id])
     }
 
-    /// Notices the end of the lease. Answers whether it has just ended.
+    /// Checks whether the lease has expired. Returns true once for each expiry.
     pub fn expire(&mut self, now: Instant) -> bool {
         let is_over = !self.is_alone() && self.until.is_some_and(|until| until <= now);
         if is_over {
@@ -76,7 +76,7 @@ impl LeaseHolder {
         is_over
     }
 
-    /// The lease is over.
+    /// Gives up the lease.
     pub fn lapse(&mut self) {
         self.until = None;
         self.settled = None;
@@ -94,7 +94,7 @@ impl LeaseHolder {
         is_news
     }
 
-    /// What to ask the leader for.
+    /// The renewal request for the leader.
     pub fn renewal(&self) -> RenewalRequest {
         RenewalRequest {
             settled: self.settled,
@@ -114,7 +114,7 @@ impl LeaseHolder {
         is_new
     }
 
-    /// An epoch is cleared. Answers whether that is news.
+    /// Records that an epoch is cleared. Returns whether that is new.
     pub fn clear(&mut self, epoch: Epoch) -> bool {
         let is_news = epoch > self.cleared;
         if is_news {
@@ -135,7 +135,7 @@ impl LeaseHolder {
         self.until
     }
 
-    /// The picture for everyone else.
+    /// The ownership view for the node's other components.
     pub fn view(&self) -> OwnershipView {
         OwnershipView {
             node_id: self.node_id,

@@ -1,4 +1,4 @@
-//! Why a lease expired, in words for the log. Pure.
+//! Why a lease expired, as a log message. Pure.
 
 use std::fmt;
 use std::time::Duration;

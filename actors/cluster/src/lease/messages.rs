@@ -14,9 +14,9 @@ use troupe_runtime::{AskError, Deadline, Mailbox, Reply, System};
 #[derive(Debug, strum::IntoStaticStr)]
 pub(crate) enum LeaseMessage {
     Tick,
-    /// The log has come to a new membership.
+    /// This node has applied a new membership.
     Applied(Arc<Membership>),
-    /// Another node leads, or none.
+    /// The leader has changed, or is unknown.
     LeaderChanged(Option<(NodeId, Term)>),
     /// This node leads and has applied everything that was committed before.
     CaughtUp {
@@ -28,7 +28,8 @@ pub(crate) enum LeaseMessage {
         term: Term,
         last_round_at: Instant,
     },
-    /// A majority has confirmed that this node leads in the term, by following what it sent then; or has not.
+    /// A confirmation round has ended. `confirmed` is when its heartbeats were sent, if a majority
+    /// acknowledged this node as the term's leader.
     RoundDone {
         term: Term,
         confirmed: Option<Instant>,
@@ -57,7 +58,7 @@ pub(crate) enum LeaseMessage {
 
 const MAILBOX_MESSAGES_MAX: u32 = 1_024;
 
-/// Reaches the lease's actor.
+/// The handle of the lease's actor.
 #[derive(Debug, Clone)]
 pub(crate) struct LeaseHandle {
     pub(super) mailbox: Mailbox<LeaseMessage>,
@@ -86,12 +87,12 @@ impl LeaseHandle {
         self.mailbox.ask(question, deadline).await
     }
 
-    /// Sends a message that must not be lost, until the mailbox has room for it.
+    /// Sends a message that must not be lost; waits while the mailbox is full.
     pub(super) async fn tell_surely(&self, message: impl Fn() -> LeaseMessage) {
         self.mailbox.tell_surely(message).await;
     }
 
-    /// A refusal is on record as a dead letter; the next renewal or tick makes up for it.
+    /// A rejected message becomes a dead letter; the next renewal or tick makes up for it.
     pub(super) fn tell(&self, message: LeaseMessage) {
         let _ = self.mailbox.tell(message);
     }

@@ -1,4 +1,4 @@
-//! What nodes and the leader say to each other about leases.
+//! The messages about leases between nodes and the leader.
 
 use serde::{Deserialize, Serialize};
 use troupe_protocol::cluster::Epoch;
@@ -7,36 +7,37 @@ use troupe_protocol::id::NodeId;
 /// A node asks the leader for its lease.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct RenewalRequest {
-    /// Up to which epoch it has given up what it does not own; nothing while it is still stopping after the end of a
-    /// lease.
+    /// Up to which epoch the node has stopped the actors that it does not own; `None` while it is still
+    /// stopping them after its lease has expired.
     pub settled: Option<Epoch>,
     /// The last cleared epoch that it knows.
     pub cleared: Epoch,
-    /// Whether the node holds a lease. A node that asks and never gets a lease cannot hear the leader. A node that steps
-    /// aside for a cut link says no, too: the leader then declares it down, and counts its lease all the same.
+    /// Whether the node holds a lease. A node that keeps asking without getting one does not receive the
+    /// leader's responses. A node that steps aside for a cut link reports `false`, too: the leader then
+    /// declares it down, but still counts it as a lease holder.
     pub has_lease: bool,
 }
 
-/// What the leader answers.
+/// The leader's response to a renewal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum RenewalResponse {
-    /// The lease lasts so long from when the node asked.
+    /// The lease is granted. The node counts its duration from when it sent the request.
     Granted {
-        /// In microseconds, from when the question arrived.
+        /// In microseconds, from when the request arrived.
         lasts_us: u64,
         /// The last cleared epoch.
         cleared: Epoch,
     },
     /// The node has to settle for this epoch first.
     Behind(Epoch),
-    /// Another one leads, perhaps this.
+    /// The asked node cannot act as leader; names the leader, if known.
     NotLeader(Option<NodeId>),
 }
 
-/// A message without an answer.
+/// A one-way message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum LeaseNotice {
-    /// The leader: an epoch is cleared.
+    /// From the leader: an epoch is cleared.
     Cleared(Epoch),
     /// A node stops: it has stopped all its placed actors and returns its lease.
     Leaving,

@@ -30,7 +30,8 @@ pub(crate) fn serve(cluster: &ClusterHandle, log: &LogHandle) {
     });
 }
 
-/// A time after which no leader before this node's turn began a confirmed round; nothing if too few voters answer.
+/// A time after which no leader before this node's term began a confirmed round; `None` if too few voters
+/// answer.
 pub(super) async fn ask_voters(cluster: ClusterHandle, log: LogHandle, term: Term) -> Option<Instant> {
     let own = cluster.node_id();
     let groups = log.electorate(term)?;
@@ -61,7 +62,8 @@ async fn ask(cluster: &ClusterHandle, witness: NodeId, term: Term) -> Option<(No
     Some((witness, Instant::now().checked_sub(silence?)?))
 }
 
-/// The earliest time since which this node and a majority of each group of voters have had no word of an earlier leader.
+/// The earliest time since which this node and a majority of each group of voters have not heard from an
+/// earlier leader.
 pub(super) fn last_round_at(
     own: NodeId,
     groups: &[BTreeSet<NodeId>],

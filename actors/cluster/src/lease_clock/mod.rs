@@ -1,4 +1,4 @@
-//! Until when this node may act, readable by everyone at once; `suspend`: whether the machine was suspended.
+//! The expiry of this node's lease, readable without a lock; `suspend`: detects a suspend of the machine.
 
 mod suspend;
 
@@ -9,8 +9,8 @@ use tokio::time::Instant;
 
 pub(crate) use suspend::{ClockReading, running_ns};
 
-/// Until when the lease lasts. Readers compare with the clock, so a lease ends in time even before the lease's actor has
-/// noticed. A lease from before a suspend has ended.
+/// The expiry of the lease. Readers compare it with the clock, so a lease expires on time even before the
+/// lease's actor notices. A lease from before a suspend counts as expired.
 #[derive(Debug)]
 pub(crate) struct LeaseClock {
     base: Instant,
@@ -61,12 +61,12 @@ impl LeaseClock {
         }
     }
 
-    /// The lease lasts until then, or is lost.
+    /// Sets the lease's expiry; `None` if the lease is lost.
     pub fn set(&self, until: Option<Instant>) {
         self.set_as_of(until, ClockReading::now());
     }
 
-    /// The lease lasts until then unless the machine was suspended after this reading; or is lost.
+    /// As [`set`](Self::set), but a suspend of the machine after this reading invalidates the lease.
     pub fn set_as_of(&self, until: Option<Instant>, reading: ClockReading) {
         let until_ns = until.map_or(0, |until| {
             let after_base = until.saturating_duration_since(self.base).as_nanos();
@@ -76,7 +76,7 @@ impl LeaseClock {
         self.until_ns.store(until_ns, Ordering::Release);
     }
 
-    /// The lease never ends: there are no others.
+    /// Makes the lease permanent, for the only member of a cluster.
     pub fn hold_for_ever(&self) {
         self.until_ns.store(u64::MAX, Ordering::Release);
     }

@@ -1,20 +1,22 @@
-//! Whether the machine was suspended. Timers and [`std::time::Instant`] stand still meanwhile, and leases do not: other
-//! nodes go on.
+//! Detects a suspend of the machine. Timers and [`std::time::Instant`] stop during a suspend, but leases
+//! still expire, because other nodes keep running.
 //!
-//! A second clock that runs on in suspend tells: on Linux `CLOCK_BOOTTIME`, elsewhere the wall clock. The wall clock is also
-//! corrected now and then, so there only a difference above [`DRIFT_MAX`] counts.
+//! A second clock that keeps running reveals the suspend: on Linux `CLOCK_BOOTTIME`, elsewhere the wall
+//! clock. The wall clock is also corrected now and then, so there only a difference above [`DRIFT_MAX`]
+//! counts.
 
 use std::time::Duration;
 
 /// How far the two clocks drift apart without a suspend.
 #[cfg(target_os = "linux")]
 const DRIFT_MAX: Duration = Duration::from_millis(1);
-/// See there. A time service steps the clock by up to this in ordinary operation, and by more only at its first start.
+/// How far the two clocks drift apart without a suspend. A time service steps the clock by up to this in
+/// ordinary operation, and by more only at its first start.
 #[cfg(not(target_os = "linux"))]
 const DRIFT_MAX: Duration = Duration::from_secs(1);
 
-/// How far the clock that runs on was ahead of the one that stands still, at one moment. The clocks cannot be read at once,
-/// so this is a range.
+/// The offset between the clock that keeps running in a suspend and the one that stops. The clocks cannot be
+/// read atomically, so this is a range.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct ClockReading {
     pub(super) ahead_ns_min: i64,

@@ -1,4 +1,4 @@
-//! Large frames put together again from their pieces.
+//! Reassembly of large frames from their pieces.
 
 use bytes::Bytes;
 use troupe_protocol::cluster::frame::FRAME_OVERHEAD_BYTES_MAX;
@@ -7,7 +7,7 @@ use troupe_protocol::wire::MESSAGE_BYTES_MAX;
 /// Size limit of a frame.
 const FRAME_BYTES_MAX: usize = MESSAGE_BYTES_MAX + FRAME_OVERHEAD_BYTES_MAX;
 
-/// The large frame under way from a peer: at most one.
+/// The large frame that is being received from a peer: at most one.
 #[derive(Debug, Default)]
 pub(super) struct FrameAssembly(Option<PartialFrame>);
 
@@ -17,7 +17,7 @@ struct PartialFrame {
     bytes: Vec<u8>,
 }
 
-/// Pieces that make no frame.
+/// Why pieces do not form a valid frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(super) enum AssemblyError {
     #[error("a frame has {0} bytes; the limit is {FRAME_BYTES_MAX}")]
@@ -38,7 +38,7 @@ impl FrameAssembly {
         if total > FRAME_BYTES_MAX {
             return Err(AssemblyError::TooLarge(total));
         }
-        // Room is made as pieces come: a promise of much costs the peer as much.
+        // Allocate as pieces arrive, so that a peer cannot reserve memory merely by announcing a large frame.
         self.0 = Some(PartialFrame {
             total,
             bytes: Vec::with_capacity(total.min(2 * piece.len())),

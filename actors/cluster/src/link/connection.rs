@@ -1,7 +1,7 @@
 //! One connection to a peer, from its hello to its end.
 //!
-//! A link outlives its connections. Whatever waits on a connection hears of its end at once; nothing is sent again by
-//! itself, because the peer may have done what it was asked.
+//! A link outlives its connections. When a connection ends, its pending requests fail at once. They are not
+//! retried automatically, because the peer may have executed them.
 
 mod ask;
 
@@ -45,13 +45,13 @@ pub(super) struct PeerStart {
 pub(super) struct LinkAgreement {
     pub peer: PeerStart,
     pub wire_version: u16,
-    /// In the batches that come.
+    /// The key in incoming batches.
     pub own_key: u64,
-    /// In the batches that go.
+    /// The key in outgoing batches.
     pub peer_key: u64,
 }
 
-/// Bytes that went by.
+/// The bytes received and sent.
 #[derive(Debug, Default)]
 pub(super) struct LinkTraffic {
     bytes_in: AtomicU64,
@@ -269,7 +269,7 @@ impl PeerConnection {
         self.pump();
     }
 
-    /// Has the writer look for what waits.
+    /// Wakes the writer.
     fn pump(&self) {
         self.outgoing.notify_one();
     }
@@ -304,7 +304,7 @@ impl PeerConnection {
         }
     }
 
-    /// A batch of the peer is about to be taken; [`took`](Self::took) follows.
+    /// Corks the outbox while a batch of the peer is processed; [`took`](Self::took) follows.
     pub(super) fn cork(&self) {
         self.outbox.lock().cork();
     }
@@ -322,12 +322,12 @@ impl PeerConnection {
 
     // ── watching ────────────────────────────────────────────────────────────────────────────────────────────────────
 
-    /// Whether the peer should be saying something now.
+    /// Whether a response or an acknowledgement from the peer is outstanding.
     pub(super) fn expects_something(&self) -> bool {
         self.waiting.has_calls() || self.in_flight_bytes() > SMALL_BYTES_MAX
     }
 
-    /// Completes when the peer is asked something.
+    /// Completes when a request is sent to the peer.
     pub(super) async fn expecting(&self) {
         self.expecting.notified().await;
     }

@@ -1,14 +1,14 @@
-//! Why an ask, a tell or a link failed.
+//! Why a request, a one-way message or a link failed.
 
 use tokio::task::JoinError;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::wire::MESSAGE_BYTES_MAX;
 
-/// Why a message did not reach another node, or brought no answer.
+/// Why a message did not reach another node, or got no response.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum LinkError {
-    /// There is no link to it now; nothing was sent.
+    /// There is no link to the node now; nothing was sent.
     #[error("this node has no connection to node {node}; retry later")]
     Unreachable { node: NodeId },
     /// The link ended before the answer arrived: the other node may have carried out the request.
@@ -16,7 +16,7 @@ pub enum LinkError {
     Lost { node: NodeId },
     #[error("node {node} did not respond in time")]
     DeadlineExceeded { node: NodeId },
-    /// As much is on its way to it as may be; nothing was sent.
+    /// The send window is full; nothing was sent.
     #[error("too much data is waiting to be sent to node {node}; retry later")]
     Overloaded { node: NodeId },
     /// The message is larger than a link carries; nothing was sent.
@@ -27,7 +27,7 @@ pub enum LinkError {
     /// The other node answered with an error.
     #[error("{detail}")]
     Remote {
-        /// The error's code there.
+        /// The code of the other node's error.
         code: Code,
         detail: String,
     },
@@ -45,7 +45,7 @@ impl Coded for LinkError {
     }
 }
 
-/// The error with which a service answers an ask; it travels to who asked.
+/// The error with which a service answers a request; it is sent to the caller.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{detail}")]
 pub struct ServiceError {

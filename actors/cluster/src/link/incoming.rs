@@ -1,4 +1,4 @@
-//! What becomes of the batches of a peer.
+//! Processing of the batches that a peer sends.
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -40,7 +40,7 @@ struct BatchBytes {
 }
 
 impl PeerConnection {
-    /// Takes a batch. Invalid data ends the connection.
+    /// Processes a batch. Invalid data ends the connection.
     pub(super) fn receive(self: &Arc<Self>, batch: &Bytes) {
         if self.has_ended() {
             return;

@@ -1,18 +1,22 @@
-//! Links: how the nodes of a cluster talk.
+//! Links: the connections between the nodes of a cluster.
 //!
-//! A link is what one node has to another for as long as both are members: a connection at a time, made again whenever
-//! it is lost. Over it nodes ask each other's services, with deadlines, and every ask ends: answered, at its deadline, or
-//! at once when the connection ends.
+//! A link joins two nodes for as long as both are members. It has one connection at a time, and reconnects
+//! whenever that is lost. Nodes send requests with deadlines to each other's services, and every request
+//! completes: with its response, at its deadline, or at once when the connection ends.
 //!
 //! # Layout
-//! - `messages`: [`LinksHandle`], with which the rest of the node asks, tells and streams
-//! - `service`: [`LinkService`], what a node implements to be asked; `stream`: parts before the answer
-//! - `actor`: the actor that keeps the links; `state` decides which there are, who dials and who is let in
+//! - `messages`: [`LinksHandle`], with which the rest of the node sends requests and one-way messages, and
+//!   opens streams
+//! - `service`: [`LinkService`], which serves requests; `stream`: partial results before the response
+//! - `actor`: the actor that maintains the links; `state` decides which links exist, which end dials, and
+//!   which peers are accepted
 //! - `port`: accepts; `handshake`: TLS, hellos, session, on both sides
-//! - `connection`: one connection: what is asked over it; `serving`: what is answered; `incoming`: what comes in
-//! - `waiting`: who waits for answers; `window`: how much may be under way
-//! - `outbox`: what goes when: small ahead of large, and no more under way than the window; `assembly`: its counterpart
-//! - `pulse`: round trips, clocks, and when a silent peer is dead
+//! - `connection`: one connection and its outgoing requests; `serving`: the peer's requests; `incoming`:
+//!   received batches
+//! - `waiting`: pending requests; `window`: flow control
+//! - `outbox`: the send queue, with small frames ahead of large ones and a limit on bytes in flight;
+//!   `assembly`: reassembles large frames
+//! - `pulse`: round-trip times, clock skew and failure detection
 //! - `session`: ractor_cluster, which carries batches as casts to the peer's dispatcher; `transport`: its stream
 //!
 //! State here is cached.
@@ -75,7 +79,7 @@ pub struct NodeLinks {
     pub http: mpsc::Receiver<HttpStream>,
 }
 
-/// Makes the links of a node that has an identity, on a port that is bound.
+/// Creates the links of a node from its identity and its bound port.
 pub fn links(
     system: &System,
     path: ActorPath,

@@ -1,11 +1,11 @@
-//! What waits to be sent to a peer, and in which order it goes.
+//! The send queue of a connection, and the order in which frames leave it.
 //!
-//! Small frames gather in one batch while the one before is written, and go ahead of large ones. Large frames are cut into
-//! pieces; only so many bytes of pieces are under way as the peer takes in about a round trip, so that a small frame never
-//! finds more than that before it: neither here, nor in the socket's buffer, nor at the peer.
+//! Small frames accumulate in one batch while the previous batch is written, and overtake large ones. Large
+//! frames are split into pieces, and only as many bytes of pieces are in flight as the peer consumes in about
+//! a round trip. That bounds head-of-line blocking: a small frame never waits behind more, whether here, in
+//! the socket's buffer or at the peer.
 //!
-//! Frames of one question go in the order in which they were put here if they are of one class; the classes overtake
-//! each other.
+//! Frames of one request keep their order within a size class, but not between the classes.
 
 use std::collections::VecDeque;
 
@@ -14,26 +14,26 @@ use troupe_protocol::cluster::frame::{BATCH_HEAD_BYTES_MAX, BatchHead, Frame};
 
 use super::settings::{BULK_FLIGHT_BYTES_MIN, PIECE_BYTES_MAX};
 
-/// Small bytes taken that are acknowledged in a batch of their own.
+/// This many consumed bytes of small frames are acknowledged in a batch of their own.
 const SMALL_TAKEN_TOLD: u32 = 32 * 1024;
-/// Large bytes taken that are acknowledged in a batch of their own: twice in the smallest flight.
+/// This many consumed bytes of pieces are acknowledged in a batch of their own: twice per smallest window.
 const BULK_TAKEN_TOLD: u32 = PIECE_BYTES_MAX as u32;
 
-/// Answers that gather while a batch is being taken, in bytes.
+/// How many bytes of frames may accumulate while the outbox is corked.
 const CORKED_BYTES_MAX: usize = 8 * 1024;
 
-/// What waits to be sent to a peer.
+/// The send queue of a connection.
 #[derive(Debug)]
 pub(super) struct Outbox {
-    /// By which the peer knows the link.
+    /// The key by which the peer identifies the connection.
     key: u64,
     /// The frames of the next batch.
     small: Vec<u8>,
     large: VecDeque<LargeFrame>,
-    /// More is about to be put here.
+    /// Whether sending is delayed because more frames are about to be queued.
     is_corked: bool,
     bulk_flight_bytes: usize,
-    /// Bytes taken and not yet acknowledged to the peer.
+    /// Bytes consumed and not yet acknowledged to the peer.
     small_bytes_taken: u32,
     bulk_bytes_taken: u32,
 }
@@ -81,7 +81,7 @@ impl Outbox {
         }
     }
 
-    /// A frame that goes as soon as possible.
+    /// Queues a frame for the next batch.
     pub(super) fn push_small(&mut self, frame: &Frame<'_>) {
         frame.put(&mut self.small);
     }
@@ -97,7 +97,8 @@ impl Outbox {
         });
     }
 
-    /// A batch of the peer is being taken: the answers to it go together, unless they become many.
+    /// Delays sending while a batch of the peer is processed, so that the responses share a batch, up to
+    /// [`CORKED_BYTES_MAX`].
     pub(super) fn cork(&mut self) {
         self.is_corked = true;
     }
@@ -114,8 +115,8 @@ impl Outbox {
         self.bulk_flight_bytes = self.bulk_flight_bytes.saturating_sub(bytes as usize);
     }
 
-    /// The next batch for the stream, if there is something to send. Asked for when the one before is written, so that
-    /// what comes meanwhile gathers.
+    /// The next batch for the stream, if there is something to send. Called once the previous batch is
+    /// written, so that frames accumulate meanwhile.
     pub(super) fn next_batch(&mut self, bulk_flight_bytes_max: usize) -> Option<Vec<u8>> {
         if self.is_corked && self.small.len() < CORKED_BYTES_MAX {
             return None;
@@ -135,7 +136,8 @@ impl Outbox {
         Some(batch)
     }
 
-    /// Puts the next piece into the batch; alone, so that no small frame waits for its transfer. False if none may go.
+    /// Puts the next piece into the batch; alone, so that no small frame waits for its transfer. False if no
+    /// piece may be sent.
     fn put_piece(&mut self, bulk_flight_bytes_max: usize) -> bool {
         let flight_bytes_max = bulk_flight_bytes_max.max(BULK_FLIGHT_BYTES_MIN);
         let flight_bytes = self.bulk_flight_bytes;

@@ -1,8 +1,8 @@
 //! The port on which other nodes reach this one.
 //!
-//! Accepting never waits for anybody: each connection shakes hands in a task of its own, for a few seconds at most. When
-//! too many do so at once, the oldest is ended of those that have shown neither a certificate nor a join string that is
-//! known: honest peers take milliseconds for that, so the oldest are those that waste time.
+//! Accepting never blocks on a peer: each handshake runs in its own task, with a timeout of a few seconds.
+//! When too many run at once, the oldest one that has presented neither a certificate nor a known join string
+//! is aborted. Legitimate peers authenticate within milliseconds, so the oldest are the ones that stall.
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -17,7 +17,7 @@ use super::handshake;
 use super::settings::HANDSHAKES_MAX;
 use super::shared::LinkManagerState;
 
-/// The pause after the system refused to accept (it has no file descriptors left, say).
+/// The pause after `accept` failed, for example for lack of file descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
 /// The bound port of a node, before its links start.
@@ -28,10 +28,7 @@ pub struct NodePort {
 }
 
 impl NodePort {
-    /// Binds an address; port 0 becomes one that the system gives.
-    ///
-    /// # Errors
-    /// When the system refuses, as when the port is taken.
+    /// Binds an address; for port 0, the system chooses a port.
     pub async fn bind(address: SocketAddr) -> std::io::Result<Self> {
         let listener = TcpListener::bind(address).await?;
         Ok(Self {
@@ -45,15 +42,12 @@ impl NodePort {
     }
 
     /// Accepts one connection, at a node that has no links yet.
-    ///
-    /// # Errors
-    /// When the system refuses.
     pub async fn accept(&self) -> std::io::Result<(TcpStream, SocketAddr)> {
         self.listener.accept().await
     }
 }
 
-/// Whether a connection has shown that it is made by one that belongs here.
+/// Whether the peer of a connection has authenticated.
 #[derive(Debug, Clone, Default)]
 pub(super) struct MembershipProof(Arc<AtomicBool>);
 
@@ -67,7 +61,7 @@ impl MembershipProof {
     }
 }
 
-/// Accepts connections until it is dropped, and all handshakes with it.
+/// Accepts connections until it is dropped, which also aborts all handshakes.
 pub(super) async fn serve(shared: Arc<LinkManagerState>, port: NodePort) {
     let mut handshakes = JoinSet::new();
     let mut oldest_first: VecDeque<(AbortHandle, MembershipProof)> = VecDeque::new();

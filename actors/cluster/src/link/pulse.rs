@@ -1,4 +1,5 @@
-//! Signs of life of a peer: round trips, its clock, and when silence means that it is gone.
+//! Pings and failure detection on a connection: round-trip times, clock skew, and when a silent peer counts
+//! as dead.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
@@ -10,16 +11,16 @@ use troupe_runtime::Ticker;
 use super::connection::PeerConnection;
 use super::settings::{BULK_BYTES_PER_US, BULK_FLIGHT_BYTES_MIN, LinkSettings};
 
-/// Looks at a peer of which something is expected, before its silence counts as a stall.
+/// The number of silent polls, while a response is expected, after which the silence counts as a stall.
 const POLLS: u32 = 10;
-/// From this silent look on it is asked for a sign of life, at every other look: most answers need no asking for, and a
-/// lease may wait for the next word of the log's leader to its followers.
+/// From this silent poll on, the peer is pinged at every other poll. Most responses arrive before that, and a
+/// lease renewal may have to wait for the Raft leader's next heartbeat.
 const PING_FROM_POLL: u32 = 4;
-/// A look that comes so much later than planned says more about this node than about the peer.
+/// A poll that comes after this many intervals indicates a stall of this node, not of the peer.
 const LATE_POLLS: u32 = 2;
 /// How often a round trip is measured at least.
 const MEASURE_INTERVAL: Duration = Duration::from_secs(5);
-/// Without a measurement.
+/// Marks a value that was not measured yet.
 const UNKNOWN: u64 = u64::MAX;
 
 /// The measured round trips and clock of a peer.
@@ -46,7 +47,7 @@ impl LinkTiming {
         u64::try_from(self.began.elapsed().as_micros()).unwrap_or(UNKNOWN)
     }
 
-    /// A ping came back with the peer's wall clock.
+    /// Records a pong, which carries the peer's wall clock.
     pub(super) fn heard(&self, sent_us: u64, peer_clock_us: i64, own_clock_us: i64) {
         let round_trip_us = self.now_us().saturating_sub(sent_us);
         self.round_trip_us.store(round_trip_us, Ordering::Relaxed);
@@ -71,7 +72,7 @@ impl LinkTiming {
         (round_trip_us != UNKNOWN).then(|| Duration::from_micros(round_trip_us))
     }
 
-    /// How many bytes of large frames may be under way: what a fast network carries in a round trip.
+    /// How many bytes of large frames may be in flight: the bandwidth-delay product of a fast network.
     pub(super) fn bulk_flight_bytes_max(&self) -> usize {
         match self.round_trip_us_min.load(Ordering::Relaxed) {
             UNKNOWN => BULK_FLIGHT_BYTES_MIN,
@@ -87,7 +88,7 @@ impl LinkTiming {
 struct FailureDetector {
     bytes_heard: u64,
     silent_looks: u32,
-    /// For how many further looks a peer may stand still.
+    /// For how many further polls a peer may stall.
     stall_looks: u32,
 }
 
@@ -101,7 +102,8 @@ enum Liveness {
 }
 
 impl FailureDetector {
-    /// `was_late`: this node did not get to look in time, so that it may not have got to hear either.
+    /// `was_late`: this node polled late, so it may not have read from the socket either. Such a poll does
+    /// not count as silence.
     fn look(&mut self, bytes_heard: u64, was_late: bool) -> Liveness {
         let is_heard = bytes_heard != self.bytes_heard;
         self.bytes_heard = bytes_heard;
@@ -123,8 +125,9 @@ impl FailureDetector {
 
 /// Watches a connection until it ends, and ends it when the peer is silent.
 ///
-/// While something is expected of the peer it is looked at often; else it is asked for a sign of life now and then, so
-/// that an idle cluster sends next to nothing. What it says by itself, its own questions included, is such a sign.
+/// While a response is expected, the connection is polled often. Otherwise the peer is pinged now and then,
+/// so that an idle cluster sends almost nothing. Any data from the peer, including its own requests, proves
+/// that it is alive.
 pub(super) async fn watch(connection: Arc<PeerConnection>, settings: LinkSettings) {
     let look_every = Duration::from_millis(settings.silence_ms_max.max(50)) / POLLS;
     let stall = Duration::from_millis(settings.stall_tolerance_ms);
@@ -154,7 +157,7 @@ pub(super) async fn watch(connection: Arc<PeerConnection>, settings: LinkSetting
     }
 }
 
-/// Looks until nothing is expected any more and the peer has been heard. False when the connection has ended.
+/// Polls until the peer has sent data and no response is outstanding. False when the connection has ended.
 async fn detect_failure(connection: &PeerConnection, look_every: Duration, stall_looks: u32) -> bool {
     let mut detector = FailureDetector {
         bytes_heard: connection.traffic().bytes_in(),

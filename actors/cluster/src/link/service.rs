@@ -18,7 +18,7 @@ pub enum Service {
     /// Leases of the right to own placed actors.
     Lease = 2,
     Entity = 3,
-    /// What can be seen of a node.
+    /// Methods that are called on a node, not on a placed actor.
     Observe = 4,
     /// The benchmark of links.
     Bench = 5,
@@ -27,23 +27,23 @@ pub enum Service {
 /// One more than the largest number of a service.
 pub(super) const SERVICES_MAX: usize = 6;
 
-/// Under which circumstances something is asked.
+/// The context of a request.
 #[derive(Debug)]
 pub struct LinkContext {
-    /// Until when the answer is of use. The handler's future is dropped then.
+    /// When the caller stops waiting. The handler's future is dropped then.
     pub deadline: Deadline,
-    /// The request for which it is asked. What the handler sends carries it by itself.
+    /// The caller's trace context. Messages that the handler sends inherit it.
     pub trace: Option<TraceContext>,
-    /// Where to put parts before the answer.
+    /// Sends partial results before the response.
     pub parts: PartSender,
 }
 
-/// What answers at the other end.
+/// A service that handles the requests and messages of other nodes.
 ///
-/// The future of an ask is dropped when its answer is no longer awaited: the caller gave up, the deadline passed or
-/// the link ended. Who must finish what it began hands the work to an actor.
+/// The future of a request is dropped when its response is no longer awaited: the caller cancelled, the
+/// deadline passed or the connection ended. A service that must finish its work hands it to an actor.
 pub trait LinkService: Send + Sync + 'static {
-    /// Answers a question of another node. Must not block; long work belongs into the future.
+    /// Answers a request of another node. Must not block; long work belongs in the future.
     fn ask(
         &self,
         from: NodeId,
@@ -51,6 +51,6 @@ pub trait LinkService: Send + Sync + 'static {
         context: LinkContext,
     ) -> BoxFuture<'static, Result<Bytes, ServiceError>>;
 
-    /// Takes a message of another node. Must not block: the link waits for it.
+    /// Handles a one-way message of another node. Must not block: the link waits for it.
     fn tell(&self, from: NodeId, message: Bytes);
 }

@@ -23,10 +23,10 @@ use super::settings::{SERVING_BYTES_MAX, SERVING_MAX, STREAM_BYTES_MAX};
 use super::stream::{PartSender, RemoteParts};
 use troupe_runtime::{Deadline, trace};
 
-/// The longest text of an error that travels, in bytes.
+/// The maximum length of an error's text on the wire, in bytes.
 const DETAIL_BYTES_MAX: usize = 2 * 1024;
 
-/// A question as it came.
+/// The header of a received request.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct IncomingRequest {
     pub number: u64,
@@ -98,7 +98,7 @@ impl InboundRequests {
 }
 
 impl PeerConnection {
-    /// Has a question answered: at once if the service can, else in a task of its own.
+    /// Serves a request: inline if the service answers at once, otherwise in its own task.
     pub(super) fn serve(self: &Arc<Self>, asked: IncomingRequest, request: Bytes) {
         let Some(handler) = self.services.get(asked.service) else {
             let detail = "the node that received this request is still starting; retry later";
@@ -211,7 +211,7 @@ async fn deliver(
     if parts.order() == super::connection::FrameOrder::Free {
         return connection.refuse(number, &error);
     }
-    // After large parts the error must not overtake them: it goes their way.
+    // The error must not overtake large parts, so it is queued behind them.
     let detail = Bytes::from(error.detail.clone());
     let frame = Frame::Refusal {
         number,

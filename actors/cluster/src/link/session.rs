@@ -1,12 +1,14 @@
-//! The sessions of ractor_cluster: the only place that speaks to it.
+//! The sessions of ractor_cluster; the only module that uses that library.
 //!
-//! Each connection has a `NodeSession` in Isolated mode, supervised by a host of ours. The host stands in for the
-//! library's `NodeServer`, which would open a listener of its own, elect among connections by rules that let a dead one
-//! win over its successor, and know nothing of generations; who may connect is decided by `state` before.
+//! Each connection has a `NodeSession` in Isolated mode, supervised by a host of ours. The host stands in for
+//! the library's `NodeServer`, which would open a listener of its own, choose among connections by rules that
+//! let a dead one win over its successor, and know nothing of generations. `state` has decided before which
+//! peers may connect.
 //!
-//! Of each node its peers see one actor, the dispatcher: unnamed, because the library lets a named actor that dies on a
-//! peer take the registration of its namesake here; found by the number that the hello said, among the session's own
-//! children, because process groups are the same for all nodes of a process and would let one speak for another.
+//! A node exposes one actor to its peers, the dispatcher. It has no name, because the library unregisters a
+//! local actor when a peer's actor of the same name dies. A peer finds it among the session's own children,
+//! by the number in the hello, because all nodes in one process share the process groups, which would let one
+//! node impersonate another.
 
 use std::sync::{Arc, Weak};
 
@@ -22,7 +24,8 @@ use super::messages::NodeStream;
 use super::shared::LinkManagerState;
 use super::transport::MeteredStream;
 
-/// The largest message between sessions: far more than ever comes, since small frames are bounded by the window.
+/// The size limit of a message between sessions. It is never reached, since small frames are bounded by the
+/// window.
 const MESSAGE_BYTES_MAX: u64 = 4 * 1024 * 1024;
 
 /// A batch on its way to a dispatcher.
@@ -49,7 +52,7 @@ impl ractor::Message for FrameBatch {
     }
 }
 
-/// The one actor of this node that its peers see: takes their batches.
+/// The only actor of this node that its peers see; receives their batches.
 struct Dispatcher(Arc<LinkManagerState>);
 
 impl Actor for Dispatcher {
@@ -90,7 +93,7 @@ impl Actor for Dispatcher {
 pub(super) struct RunningDispatcher(ActorCell);
 
 impl RunningDispatcher {
-    /// Starts the dispatcher; the receiver hears of its end.
+    /// Starts the dispatcher; the receiver is notified when it stops.
     pub(super) async fn start(
         shared: Arc<LinkManagerState>,
     ) -> Result<(Self, oneshot::Receiver<()>), String> {
@@ -129,19 +132,19 @@ impl Drop for RunningDispatcher {
 #[derive(Debug, Clone)]
 pub(super) struct SessionSupervisor(ActorCell);
 
-/// What a session begins with.
+/// The arguments of a new session.
 pub(super) struct SessionStart {
     pub stream: NodeStream,
     /// Whether the peer dialled.
     pub is_server: bool,
-    /// As this node calls itself, and as the peer must: `id#generation`.
+    /// This node's session name; `peer_name` is the one that the peer must use. Both are `id#generation`.
     pub own_name: String,
     pub peer_name: String,
-    /// Known to members only. The certificates are the lock; this is what the library wants.
+    /// Known to members only. The certificates provide the security; the library requires a cookie.
     pub cookie: String,
     /// The number of the peer's dispatcher.
     pub peer_dispatcher: u64,
-    /// A number for the session: no other of this process may have it.
+    /// The session's ID, which must be unique in this process.
     pub session: u64,
 }
 
@@ -222,7 +225,7 @@ impl Actor for SessionHost {
         myself: ActorRef<NodeServerMessage>,
         (start, ready): Self::Arguments,
     ) -> Result<HostState, ActorProcessingErr> {
-        // The library exports where its message is used, but not its type.
+        // The library does not export this field's type, so the type is inferred.
         let mut name = default_of(|information: NodeServerSessionInformation| information.peer_name);
         name.name.clone_from(&start.own_name);
         name.connection_string = start.own_name;

@@ -1,25 +1,26 @@
-//! How links behave.
+//! The settings and limits of links.
 
 use std::time::Duration;
 
 use troupe_protocol::cluster::frame::{ClusterTiming, WIRE_VERSION_MAX, WIRE_VERSION_MIN};
 
-/// How links behave. The defaults suit one machine and a data centre alike.
+/// The settings of links. The defaults suit one machine and a data centre alike.
 #[derive(Debug, Clone)]
 pub struct LinkSettings {
-    /// A peer of which something is expected and nothing is heard for so long is taken for dead, in milliseconds.
+    /// The failure detector's timeout, in milliseconds: a peer that owes a response and is silent for this
+    /// long counts as dead.
     pub silence_ms_max: u64,
-    /// How much longer a peer may stand still, in milliseconds.
+    /// How much longer a peer may stall, in milliseconds.
     pub stall_tolerance_ms: u64,
-    /// How often a peer of which nothing is expected is asked for a sign of life, in milliseconds.
+    /// How often an idle peer is pinged, in milliseconds.
     pub idle_ping_interval_ms: u64,
-    /// Bytes under way to a peer that it has not taken yet.
+    /// The send window: bytes in flight that the peer has not consumed yet.
     pub window_bytes: u32,
     /// The longest pause before a peer is dialled again, in milliseconds.
     pub redial_ms_max: u64,
-    /// Versions of the wire to offer, from oldest to newest.
+    /// The oldest and the newest version of the wire protocol to offer.
     pub wire_versions: (u16, u16),
-    /// What peers must have alike, if anything.
+    /// The timing settings that peers must share, if any.
     pub timing: Option<ClusterTiming>,
     /// The version of the program, as the hello names it.
     pub version: Option<String>,
@@ -40,34 +41,34 @@ impl Default for LinkSettings {
     }
 }
 
-/// From TCP connection to open link, and each step of it.
+/// The timeout from a TCP connection to an open link, and of each step on the way.
 pub(super) const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
-/// Handshakes under way at the same time; one more ends the oldest.
+/// The maximum number of concurrent unauthenticated handshakes; one more aborts the oldest.
 pub(super) const HANDSHAKES_MAX: usize = 128;
 /// Streams for HTTP that may wait to be served.
 pub(super) const HTTP_STREAMS_MAX: usize = 256;
 /// The pause before the first repeated attempt to dial.
 pub(super) const REDIAL_MS_MIN: u64 = 50;
-/// How much later than it would the node with the higher id dials: the other one does so at once, and two at the same time
-/// would end each other's.
+/// The extra delay before the node with the higher ID dials. The other node dials at once, and two
+/// simultaneous connections would close each other.
 pub(super) const HIGHER_ID_DIALS_AFTER: Duration = Duration::from_secs(2);
-/// A link that was open for so long was no failure: the next attempt follows at once.
+/// A connection that stayed open for this long resets the reconnect back-off.
 pub(super) const PROVEN_AFTER: Duration = Duration::from_secs(2);
 /// Frames up to this size go ahead of larger ones.
 pub(super) const SMALL_BYTES_MAX: usize = 4 * 1024;
-/// Larger frames travel in pieces of this size, so that small ones can go in between: with what goes around it, a TLS
-/// record.
+/// Larger frames are sent in pieces of this size, so that small ones can be interleaved. With its headers, a
+/// piece fills one TLS record.
 pub(super) const PIECE_BYTES_MAX: usize = 16 * 1024 - 128;
-/// Pieces of large frames under way that the peer has not taken, in bytes, at least: enough for a fast local network,
-/// little enough to keep nothing waiting (twice as much doubles what a small ask waits behind large ones).
+/// The smallest window for pieces of large frames, in bytes: enough for a fast local network, and small
+/// enough to delay nothing (twice as much doubles the wait of a small request behind large ones).
 pub(super) const BULK_FLIGHT_BYTES_MIN: usize = 33 * 1024;
-/// What a peer may send in one round trip: the rate for which the bytes under way are made to suffice.
+/// The bandwidth for which the window of large frames is sized.
 pub(super) const BULK_BYTES_PER_US: usize = 500;
-/// Questions of one peer being answered; one more is refused.
+/// The maximum number of concurrent requests of one peer; one more is refused.
 pub(super) const SERVING_MAX: usize = 4_096;
-/// Bytes of questions of one peer being answered; more are refused.
+/// The maximum total size of the concurrent requests of one peer; more are refused.
 pub(super) const SERVING_BYTES_MAX: usize = 64 * 1024 * 1024;
-/// Bytes of parts of one stream that its reader has not taken yet.
+/// The credit of one stream: bytes of parts that its reader has not consumed yet.
 pub(super) const STREAM_BYTES_MAX: usize = 256 * 1024;
-/// Bytes a part counts for at least, so that their number is bounded too.
+/// The minimum credit that a part costs, so that the number of parts is bounded too.
 pub(super) const PART_BYTES_MIN: usize = 64;

@@ -1,4 +1,4 @@
-//! Which links there should be, and which nodes may have one. Without I/O.
+//! Which links should exist, and which nodes may have one. Without I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -38,16 +38,16 @@ pub(super) struct LinksState {
     attempts: u64,
 }
 
-/// A link that there should be.
+/// A link that should exist.
 #[derive(Debug)]
 struct DesiredLink {
     address: String,
     failures: u32,
-    /// The attempt to dial that is under way or waits for its time.
+    /// The dial attempt that is in progress or scheduled.
     attempt: Option<u64>,
 }
 
-/// A connection that there is.
+/// An open connection.
 #[derive(Debug)]
 struct OpenConnection {
     start: PeerStart,
@@ -66,7 +66,7 @@ impl LinksState {
         }
     }
 
-    /// These are the nodes.
+    /// Replaces the list of peers.
     pub(super) fn connect_to(&mut self, peers: Vec<Peer>) -> Vec<LinkEffect> {
         let peers: BTreeMap<NodeId, Peer> = peers
             .into_iter()
@@ -108,8 +108,8 @@ impl LinksState {
         effects
     }
 
-    /// Of two nodes the one with the lower id dials at once, the other when no link has come of that: the address that the
-    /// first one knows may be wrong.
+    /// The node with the lower ID dials at once. The other dials later if no link has opened, because the
+    /// first may have a wrong address.
     fn dial(&mut self, node: NodeId, after: Duration) -> Option<LinkEffect> {
         let after = if self.own > node {
             after + HIGHER_ID_DIALS_AFTER
@@ -129,7 +129,7 @@ impl LinksState {
         })
     }
 
-    /// Whether an attempt whose time has come is still wanted.
+    /// Whether a scheduled attempt is still needed.
     pub(super) fn is_due(&self, node: NodeId, attempt: u64) -> bool {
         let wanted = self.peers.get(&node).and_then(|wanted| wanted.attempt);
         wanted == Some(attempt) && !self.open.contains_key(&node)
@@ -146,10 +146,7 @@ impl LinksState {
         self.dial(node, pause)
     }
 
-    /// Whether a peer that introduces itself may have a link. The link that it replaces must be ended first.
-    ///
-    /// # Errors
-    /// Why it may not.
+    /// Accepts or refuses a peer's hello. The connection that the new one replaces must be closed first.
     pub(super) fn admit(&self, hello: &Hello) -> Result<Option<LinkEffect>, ServiceError> {
         let node = hello.node;
         if node == self.own {
@@ -190,7 +187,8 @@ impl LinksState {
         }
     }
 
-    /// A connection has ended after so long. False if another has taken its place.
+    /// A connection has ended after the time `lived`. Returns false if another has replaced it, and the next
+    /// dial, if any.
     pub(super) fn ended(&mut self, node: NodeId, key: u64, lived: Duration) -> (bool, Option<LinkEffect>) {
         let is_current = self.open.get(&node).is_some_and(|open| open.key == key);
         if !is_current {
@@ -224,10 +222,7 @@ fn shared_folder(node: NodeId) -> String {
     )
 }
 
-/// The version of the wire for a peer.
-///
-/// # Errors
-/// When there is none.
+/// The version of the wire protocol for a peer; fails if the two nodes have none in common.
 pub(super) fn negotiate(ours: (u16, u16), hello: &Hello) -> Result<u16, ServiceError> {
     let theirs = (hello.wire_min, hello.wire_max);
     common_version(ours, theirs).ok_or_else(|| {
@@ -260,10 +255,8 @@ pub(super) fn check_version(hello: &Hello) -> Result<&str, ServiceError> {
     Err(ServiceError::new(Code::WireVersionUnsupported, detail))
 }
 
-/// Refuses a peer whose times differ: neither could tell when a lease that the other gave is over.
-///
-/// # Errors
-/// When they differ.
+/// Refuses a peer with different timing settings: neither node could tell when a lease that the other granted
+/// has expired.
 pub(super) fn compare_timing(ours: Option<ClusterTiming>, hello: &Hello) -> Result<(), ServiceError> {
     match (ours, hello.timing) {
         (Some(ours), Some(theirs)) if ours != theirs => {
@@ -278,7 +271,8 @@ pub(super) fn compare_timing(ours: Option<ClusterTiming>, hello: &Hello) -> Resu
     }
 }
 
-/// Doubling from [`REDIAL_MS_MIN`], with up to half of it left to chance so that nodes do not dial in step.
+/// Exponential back-off from [`REDIAL_MS_MIN`], with a jitter of up to half so that nodes do not dial in
+/// step.
 fn pause(failures: u32, ms_max: u64) -> Duration {
     if failures == 0 {
         return Duration::ZERO;

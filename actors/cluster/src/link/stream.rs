@@ -1,7 +1,7 @@
-//! Questions with parts before the answer.
+//! Streams: requests with partial results before the response.
 //!
-//! Who reads slowly slows down who sends: parts are sent against a credit of bytes that the reader gives back as it
-//! consumes them. So an unread stream delays neither the link nor other streams.
+//! Flow control is based on credit: parts are sent against a credit of bytes, which the reader returns as it
+//! consumes them. So a slow reader slows down its sender, but delays neither the link nor other streams.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -17,7 +17,7 @@ use super::error::{LinkError, ServiceError};
 use super::settings::{PART_BYTES_MIN, SMALL_BYTES_MAX, STREAM_BYTES_MAX};
 use troupe_runtime::Deadline;
 
-/// Bytes consumed that are given back at once.
+/// Credit is returned once this many bytes are consumed.
 const CREDIT_BYTES: usize = STREAM_BYTES_MAX / 4;
 /// Parts of a stream within this node that wait to be read.
 const LOCAL_PARTS_MAX: usize = 64;
@@ -31,7 +31,8 @@ pub enum StreamItem {
     End(Result<Bytes, LinkError>),
 }
 
-/// Parts and the answer to a question, in the order in which they were sent. Dropping it cancels at the other side.
+/// The parts and the response of a request, in the order in which they were sent. Dropping the stream cancels
+/// the request at the peer.
 pub struct LinkStream {
     node: NodeId,
     deadline: Deadline,
@@ -58,7 +59,7 @@ impl std::fmt::Debug for LinkStream {
     }
 }
 
-/// What a part counts for.
+/// The credit that a part costs.
 fn weight(part: &Bytes) -> usize {
     part.len().max(PART_BYTES_MIN)
 }
@@ -103,7 +104,7 @@ impl LinkStream {
         }
     }
 
-    /// The next part, or the end. After the end it says that the stream was lost.
+    /// The next part, or the end. After the end, returns [`LinkError::Lost`].
     pub async fn next(&mut self) -> StreamItem {
         if self.has_ended {
             return StreamItem::End(Err(LinkError::Lost { node: self.node }));
@@ -159,7 +160,7 @@ impl StreamSource {
     }
 }
 
-/// A service's error as the asker sees it.
+/// A service's error as the caller sees it.
 pub(super) fn remote_error(error: ServiceError) -> LinkError {
     LinkError::Remote {
         code: error.code,
@@ -167,7 +168,7 @@ pub(super) fn remote_error(error: ServiceError) -> LinkError {
     }
 }
 
-/// Where the one who answers puts parts.
+/// The sender of a service's partial results.
 #[derive(Debug, Clone)]
 pub struct PartSender(StreamKind);
 
@@ -189,7 +190,7 @@ pub(super) struct RemoteParts {
 }
 
 impl PartSender {
-    /// For an asker who takes no parts; and for tests of services.
+    /// Discards all parts: for a caller that wants none, and for tests of services.
     pub fn unwanted() -> Self {
         Self(StreamKind::Unwanted)
     }
@@ -198,12 +199,12 @@ impl PartSender {
         Self(StreamKind::Remote(Arc::new(parts)))
     }
 
-    /// Whether the asker takes parts.
+    /// Whether the caller reads parts.
     pub fn is_wanted(&self) -> bool {
         !matches!(self.0, StreamKind::Unwanted)
     }
 
-    /// Sends a part; waits while the asker reads more slowly. Dropped in silence when no parts are wanted.
+    /// Sends a part; waits while the stream has no credit. The part is discarded if the caller wants none.
     ///
     /// # Errors
     /// [`LinkError::TooLarge`]; [`LinkError::Unreachable`] when the link has ended.

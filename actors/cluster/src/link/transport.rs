@@ -1,4 +1,4 @@
-//! The stream of a connection as its session gets it: counted, and failing once the connection has ended.
+//! The stream of a connection as its session gets it: counts bytes, and fails once the connection has ended.
 //!
 //! ractor_cluster would keep a session's socket and backlog until the peer closes, which a dead peer never does.
 

@@ -1,4 +1,4 @@
-//! Who waits for answers of the peer.
+//! The requests that wait for a response of the peer.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -10,7 +10,7 @@ use tokio::sync::{mpsc, oneshot};
 use super::error::LinkError;
 use super::stream::StreamItem;
 
-/// Who waits for an answer.
+/// The receiver of a response.
 pub(super) enum ResponseWaiter {
     Answer {
         reply: oneshot::Sender<Result<Bytes, LinkError>>,
@@ -40,7 +40,7 @@ impl ResponseWaiter {
     }
 }
 
-/// All who wait, by the numbers of their questions.
+/// All pending requests, by number.
 pub(super) struct PendingRequests {
     next_number: AtomicU64,
     askers: Mutex<HashMap<u64, ResponseWaiter>>,
@@ -54,14 +54,14 @@ impl PendingRequests {
         }
     }
 
-    /// One more; the number of its question.
+    /// Adds a request, and returns its number.
     pub(super) fn add(&self, asker: ResponseWaiter) -> u64 {
         let number = self.next_number.fetch_add(1, Ordering::Relaxed);
         self.askers.lock().insert(number, asker);
         number
     }
 
-    /// It waits no longer. Whether it did.
+    /// Removes a request. Returns whether it was still pending.
     pub(super) fn remove(&self, number: u64) -> bool {
         self.askers.lock().remove(&number).is_some()
     }
@@ -74,7 +74,7 @@ impl PendingRequests {
         }
     }
 
-    /// A part has come. False when the peer sends more than it may.
+    /// Delivers a part. False if the peer has sent more parts than its credit allows.
     pub(super) fn part_came(&self, number: u64, part: Bytes) -> bool {
         let askers = self.askers.lock();
         let Some(ResponseWaiter::Stream { items, .. }) = askers.get(&number) else {
@@ -84,13 +84,13 @@ impl PendingRequests {
         !matches!(sent, Err(mpsc::error::TrySendError::Full(_)))
     }
 
-    /// There will be no answers.
+    /// Fails all pending requests.
     pub(super) fn end(&self, error: impl Fn() -> LinkError) {
         let askers = std::mem::take(&mut *self.askers.lock());
         askers.into_values().for_each(|asker| asker.answer(Err(error())));
     }
 
-    /// Whether one of them waits for an answer that should come soon.
+    /// Whether a pending request expects its response soon, unlike a subscription.
     pub(super) fn has_calls(&self) -> bool {
         self.askers.lock().values().any(ResponseWaiter::is_call)
     }

@@ -1,8 +1,8 @@
-//! How much may be under way.
+//! Flow control: the limit on bytes in flight.
 
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-/// Bytes that may be under way and not yet taken by the peer.
+/// A send window: the bytes that may be in flight, not yet consumed by the peer.
 #[derive(Debug)]
 pub(super) struct FlowWindow {
     bytes: usize,

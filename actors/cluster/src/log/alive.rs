@@ -1,12 +1,12 @@
-//! Signs of life between the leader and the other voters, which no disk delays.
+//! Heartbeats between the leader and the other voters that do not wait for a disk.
 //!
-//! openraft waits for the disk with each entry and answers nothing meanwhile. On slow disks followers would not hear of
-//! their leader, nor it of them: leases would run out, and voters elect others that are no quicker. So a leader asks voters
-//! from which it has had no answer for a moment whether they follow it still, and those say so from memory. What such an
-//! answer promises is in [`super::votes`].
+//! openraft waits for the disk with each entry and answers nothing meanwhile. On slow disks, the leader and
+//! its followers would not hear from each other: leases would expire, and voters would elect another leader
+//! that is no quicker. So the leader asks each voter that has not answered recently whether it still follows,
+//! and the voter answers from memory. [`super::votes`] says what such an answer promises.
 //!
-//! A disk that hangs is not slow: a node that openraft has kept waiting for longer than [`STUCK_AFTER`] neither asks nor
-//! answers, and falls silent as if it were gone.
+//! A hung disk counts as a failure: a node whose openraft has been blocked for longer than [`STUCK_AFTER`]
+//! neither sends nor answers these heartbeats, so it appears dead.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
@@ -28,20 +28,20 @@ use super::error::LogError;
 use super::wire::LogRequest;
 use troupe_runtime::Deadline;
 
-/// The longest that a disk may take and count as slow.
+/// The longest wait for a disk that counts as slow, not as hung.
 const STUCK_AFTER: Duration = Duration::from_secs(2);
 
 /// The liveness of this node.
 #[derive(Debug, Default)]
 pub(super) struct LeaderContact {
-    /// Since when openraft has not come to answering.
+    /// Since when openraft has been unresponsive.
     waits_since: Mutex<Option<Instant>>,
-    /// Has the voters asked at once, for a request that waits for a majority.
+    /// Triggers heartbeats at once, for a request that waits for a majority.
     urgent: Notify,
 }
 
 impl LeaderContact {
-    /// Has the voters asked now, if this node leads.
+    /// Sends heartbeats to the voters now, if this node leads.
     pub(super) fn ask_now(&self) {
         self.urgent.notify_one();
     }
@@ -52,7 +52,8 @@ impl LeaderContact {
     }
 }
 
-/// Answers whether this node follows the leader of this term, and if so, stays with it for a while.
+/// Answers a heartbeat: confirms that this node follows the leader of this term, and promises not to vote for
+/// another node for a while.
 pub(super) fn follow(core: &LogCore, leader: NodeId, term: Term) -> Result<Bytes, LogError> {
     let known = core.leader_now();
     let may_follow = known == Some((leader, term)) && !core.alive.is_stuck();
@@ -65,7 +66,7 @@ pub(super) fn follow(core: &LogCore, leader: NodeId, term: Term) -> Result<Bytes
     Ok(Bytes::new())
 }
 
-/// Asks while this node leads, and watches openraft, until cancelled.
+/// Sends heartbeats while this node leads, and watches openraft, until cancelled.
 pub(super) async fn run(core: &LogCore) {
     tokio::join!(watch_openraft(core), ask_voters(core));
 }
@@ -75,7 +76,7 @@ async fn watch_openraft(core: &LogCore) {
         let mut replaced = core.replaced();
         core.alive.waits_since.lock().get_or_insert_with(Instant::now);
         if core.raft().with_raft_state(|_| ()).await.is_err() {
-            // It has stopped, and this node says nothing more until another takes its place.
+            // openraft has stopped; this node stays silent until a new instance replaces it.
             if replaced.changed().await.is_err() {
                 return;
             }
@@ -94,7 +95,7 @@ async fn ask_voters(core: &LogCore) {
     loop {
         let answered_since = tokio::select! {
             Some((voter, sent_at)) = questions.next(), if !questions.is_empty() => {
-                // A request that came while this question was under way needs a later answer.
+                // A request that came while this heartbeat was in flight needs a later one.
                 match speaks_as_leader(core) {
                     Some(term) if sent_at < urgent_at => questions.push(ask(core, voter, term)),
                     _ => _ = asked.remove(&voter),
@@ -119,7 +120,7 @@ async fn ask_voters(core: &LogCore) {
     }
 }
 
-/// The term in which this node leads and says so.
+/// The term in which this node leads, unless it is handing over or its disk hangs.
 fn speaks_as_leader(core: &LogCore) -> Option<Term> {
     let (leader, term) = core.leader_now()?;
     let is_silent = core.hands_over.load(Ordering::SeqCst) || core.alive.is_stuck();
@@ -130,11 +131,11 @@ fn speaks_as_leader(core: &LogCore) -> Option<Term> {
 async fn ask(core: &LogCore, voter: NodeId, term: Term) -> (NodeId, Instant) {
     let sent_at = Instant::now();
     if let Ok(question) = encoding::encode(&LogRequest::Follow { term: term.0 }) {
-        // A later answer promises nothing any more.
+        // A later answer would come after the voter's promise has expired.
         let within = Deadline::within(core.settings.silence_before_election());
         let answer = core.network.transport.ask(voter, question.into(), within).await;
         if answer.is_ok() {
-            // Unless this node has voted for another meanwhile.
+            // The answer does not count if this node has voted for another meanwhile.
             let note = || core.network.quorum.answered(voter, term, sent_at);
             core.network.votes.unless_voted((term, core.own), note);
         }

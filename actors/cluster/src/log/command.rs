@@ -8,7 +8,7 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::wire::AsJson;
 use troupe_store::RecordBatch;
 
-/// One write: it happens on all nodes at the same place in the same order, or nowhere.
+/// One write: all nodes apply it at the same position of the log, or none does.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LogCommand {
     /// Changes records, if its guards hold.
@@ -16,7 +16,8 @@ pub enum LogCommand {
     Member(MemberCommand),
 }
 
-/// A change of the membership. One that changes anything makes the next [`Epoch`](troupe_protocol::cluster::Epoch).
+/// A change of the membership. A command that changes anything increments the
+/// [`Epoch`](troupe_protocol::cluster::Epoch).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum MemberCommand {
     /// A new member. One that is already there under the same id is refused if its name differs, else left as it is.
@@ -24,12 +25,12 @@ pub enum MemberCommand {
     /// The state of a member. A member that goes down while it drains is still draining when it returns.
     SetState {
         id: NodeId,
-        /// How it was seen when this was decided; refused if that has changed.
+        /// The state on which the decision was based; the command is refused if that has changed.
         from: MemberState,
         state: MemberState,
     },
-    /// What a member does for the log. The leader brings the voters to as many as there should be; to exchange one for
-    /// another, use [`MemberCommand::Exchange`].
+    /// Makes a member a voter or a learner. The leader restores the wanted number of voters; to exchange one
+    /// for another, use [`MemberCommand::Exchange`].
     SetRole { id: NodeId, role: Role },
     /// A learner becomes voter in the place of a voter.
     Exchange {
@@ -49,7 +50,7 @@ pub enum MemberCommand {
         /// The version of its program.
         version: String,
     },
-    /// A member is none any more.
+    /// Removes a member.
     Remove { id: NodeId },
     /// The server processes that a member keeps from now on, by the keys of their addresses. Those that it does not own are left out.
     /// Only in logs of format 6 and earlier.
@@ -67,40 +68,40 @@ pub struct CommittedWrite {
     pub index: u64,
 }
 
-/// The turns of leaders are numbered; there is at most one leader to a term and a node.
+/// A Raft term. A leader is identified by its term together with its node.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Term(pub u64);
 
-/// Names a write, so that it happens once however often it is handed over.
+/// Identifies a write, so that it is applied only once however often it is retried.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub(super) struct RequestId(pub(super) u64);
 
-/// A write with its name, as it is handed from node to node.
+/// A write with its ID, as it is forwarded between nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct WriteRequest {
     pub(super) id: RequestId,
-    /// The last entry that the node which made the request knew of. The log remembers requests for a bounded number of
-    /// entries; one that was made before that is refused, because it could be a repetition.
+    /// The last entry that the requesting node had applied. The log deduplicates requests over a bounded
+    /// number of entries; an older request is refused, because it could be a duplicate.
     pub(super) made_after: u64,
     pub(super) command: LogCommand,
 }
 
-/// What one entry of the log holds: requests that arrived together share it.
+/// The payload of one log entry: requests that arrived together share an entry.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct RequestBatch {
     pub(super) requests: Vec<WriteRequest>,
 }
 
-/// What became of a request, the same on every node.
+/// The outcome of a request, the same on every node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum WriteOutcome {
-    /// It happened, now or when it was handed over before.
+    /// The request was applied, now or in an earlier attempt.
     Applied,
     /// A guard did not hold.
     Conflict { tree: String, key: String },
     /// The membership does not allow it.
     Refused(MemberRefusal),
-    /// It was made too long ago to tell whether it is a repetition.
+    /// The request is too old to tell whether it is a duplicate.
     TooOld,
 }
 
@@ -111,13 +112,13 @@ pub enum MemberRefusal {
     NotFound(NodeId),
     #[error("the name {name:?} belongs to member {holder}. Choose another name, or remove that member")]
     NameTaken { name: String, holder: NodeId },
-    /// An earlier start of the member than the one that is known.
+    /// The command is from an earlier generation of the member than the known one.
     #[error("member {id} has restarted since it sent this request, so the request no longer applies")]
     Superseded {
         id: NodeId,
-        /// The start that is known.
+        /// The known generation.
         known: Generation,
-        /// The start that was given.
+        /// The command's generation.
         given: Generation,
     },
     /// The last voter cannot be removed or demoted.
@@ -131,13 +132,13 @@ pub enum MemberRefusal {
          command if necessary"
     )]
     StateChanged(NodeId),
-    /// The largest number of members in a cluster.
+    /// The cluster has the maximum number of members.
     #[error("the limit of {members_max} cluster members is reached; remove a member first")]
     TooMany {
-        /// At most.
+        /// The limit.
         members_max: u32,
     },
-    /// What a member says of itself is too long.
+    /// An address or the version of a member is too long, or has forbidden characters.
     #[error(
         "the cluster rejects {what} of {bytes} bytes; allowed: up to {bytes_max} bytes without quotes, \
          backslashes and control characters"
@@ -146,7 +147,7 @@ pub enum MemberRefusal {
         what: String,
         /// How long it is.
         bytes: u32,
-        /// At most.
+        /// The limit.
         bytes_max: u32,
     },
 }

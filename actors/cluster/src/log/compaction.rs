@@ -21,13 +21,13 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const WORTH_BYTES: u64 = 64 * 1024 * 1024;
 /// A smaller snapshot costs next to nothing.
 const SMALL_SNAPSHOT_BYTES: u64 = 1024 * 1024;
-/// What an entry counts for at least: the size of entries from before the start is not known.
+/// The minimum size with which an entry is counted: the size of entries from before the start is not known.
 const ENTRY_BYTES_MIN: u64 = 256;
 const PROGRESS_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How long a leader keeps entries for a member that is up and lacks them. Afterwards that member gets the snapshot.
 const LAGGARDS_AWAITED: Duration = Duration::from_secs(10);
 
-/// What the log has gained since the last snapshot.
+/// The growth of the log since the last snapshot.
 #[derive(Debug, Clone, Copy)]
 struct LogGrowth {
     entries: u64,
@@ -46,7 +46,7 @@ impl LogGrowth {
 pub(super) async fn run(core: &LogCore) {
     let mut applied = core.views.applied.clone();
     let entries_min = core.settings.snapshot_every_entries;
-    // When the last snapshot was requested, which may still be under way.
+    // The log's position and size when the last snapshot was requested, which may still be in progress.
     let mut requested_entry = 0;
     let mut requested_bytes = 0;
     loop {
@@ -86,7 +86,7 @@ pub(super) async fn compact(core: &LogCore, deadline: Deadline) -> Result<(), Lo
     while !deadline.is_over() {
         let raft = core.raft();
         let metrics = raft.metrics().borrow().clone();
-        // openraft ignores a request while it builds an earlier snapshot, so each look repeats it.
+        // openraft ignores a request while it builds an earlier snapshot, so each poll repeats it.
         if number(metrics.snapshot.as_ref()) < entries {
             raft.trigger()
                 .snapshot()

@@ -1,4 +1,4 @@
-//! The log of this node: openraft, what it stores to, and what the parts of this folder share.
+//! The log of this node: openraft, its storage, and the state that this folder's modules share.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -36,7 +36,7 @@ use super::words::LeaderWords;
 /// The leader, if there is one, and its term.
 pub type Leader = Option<(NodeId, Term)>;
 
-/// What the parts of the log share.
+/// The state that the log's modules share.
 pub(super) struct LogCore {
     pub(super) own: NodeId,
     pub(super) settings: LogSettings,
@@ -54,32 +54,33 @@ pub(super) struct LogCore {
     pub(super) leader: watch::Sender<Leader>,
     pub(super) reach: Mutex<LeaderReachability>,
     pub(super) words: Mutex<LeaderWords>,
-    /// When this was opened.
+    /// When the log was opened.
     pub(super) opened_at: Instant,
-    /// The leader to which the link has ended last.
+    /// The last leader to which the link was lost.
     pub(super) lost_leader: watch::Sender<Option<NodeId>>,
-    /// Whether this node leads and wants to hand over.
+    /// Whether this node is transferring its leadership.
     pub(super) hands_over: AtomicBool,
     pub(super) alive: LeaderContact,
     pub(super) own_stalls: Mutex<OwnStalls>,
-    /// Whether this node led when it ended, and is to stand for election as soon as voters are free to vote.
+    /// Whether this node was the leader when it stopped, and so starts an election as soon as the voters may
+    /// vote.
     pub(super) led_before: AtomicBool,
     resumed: Option<ResumedLeadership>,
 }
 
-/// The only voter resumes its leadership after a restart, in its old term. Its log holds everything that it had committed,
-/// but the disk does not say up to where.
+/// The only voter resumes its leadership after a restart, in its old term. Its log holds all entries that it
+/// had committed, but the commit index is not stored.
 #[derive(Debug, Clone, Copy)]
 struct ResumedLeadership {
     term: Term,
-    /// The number of the last entry that it had then.
+    /// The number of its last entry at the restart.
     last: u64,
 }
 
 impl LogCore {
-    /// Opens what is on the disk and starts openraft on it. A voter that confirmed a leader before it ended has that in its
-    /// vote on the disk, and openraft grants no vote for `election_max_ms` from here on, as if it had just heard of that
-    /// leader.
+    /// Opens the stored log and starts openraft on it. If this voter followed a leader before it stopped, its
+    /// stored vote says so, and openraft grants no vote for `election_max_ms` from now on, as if it had just
+    /// heard from that leader.
     pub(super) async fn open(
         own: NodeId,
         store: Store,
@@ -144,7 +145,7 @@ impl LogCore {
         })
     }
 
-    /// The running openraft. Ask again for each use.
+    /// The running openraft. Do not keep it: a repair replaces the instance.
     pub(super) fn raft(&self) -> Raft {
         self.rafts.borrow().clone()
     }
@@ -252,7 +253,7 @@ impl LogCore {
         self.leader_in(&self.raft().metrics().borrow())
     }
 
-    /// Up to where the log was committed at least, if this node has gone on leading since before its start.
+    /// A lower bound of the commit index, if this node has resumed its leadership from before its start.
     pub(super) fn committed_before_start(&self) -> u64 {
         let term = self.leader_now().map(|(_, term)| term);
         let resumed = self.resumed.filter(|resumed| Some(resumed.term) == term);
@@ -270,7 +271,7 @@ impl LogCore {
         }
     }
 
-    /// When a majority last followed this node, if it leads.
+    /// When a majority last acknowledged this node, if it leads.
     pub(super) fn quorum_at(&self) -> Option<Instant> {
         let metrics = self.raft().metrics();
         let metrics = metrics.borrow();
@@ -285,12 +286,12 @@ impl LogCore {
             .quorum_at(self.own, term, &voters, Instant::now())
     }
 
-    /// Whether this node leads but has not heard of a majority for a while.
+    /// Whether this node leads but has not heard from a majority for a while.
     pub(super) fn has_lost_quorum(&self) -> bool {
         let limit = self.settings.quorum_lost_after();
         match self.quorum_at() {
             Some(at) => at.elapsed() > limit,
-            // Just elected: openraft counts the votes, the clock has seen no answer yet.
+            // Just elected: openraft has counted the votes, but the quorum clock has seen no answer yet.
             None => self
                 .reach
                 .lock()
@@ -299,9 +300,10 @@ impl LogCore {
         }
     }
 
-    /// Whether this node may grant a vote. A leader with a majority grants none, and neither does a deposed leader for a while.
-    /// openraft checks only that followers hear of no leader. With both rules, a new leader knows that the last round of its
-    /// predecessor began at least `election_max_ms` before the election.
+    /// Whether this node may grant a vote. A leader with a majority grants none, and neither does a deposed
+    /// leader for a while. openraft checks only that followers hear from no leader. With both rules, a new
+    /// leader knows that the last round of its predecessor began at least `election_max_ms` before the
+    /// election.
     pub(super) fn may_vote(&self) -> bool {
         let leads = self.leader_now().is_some_and(|(leader, _)| leader == self.own);
         if leads {
@@ -319,8 +321,8 @@ impl LogCore {
         openraft::raft::VoteResponse::new(metrics.vote, metrics.last_applied, false)
     }
 
-    /// Whether the leader of this term was elected by voters that had heard of no leader for a while. A voter which is the only
-    /// one elects itself at once.
+    /// Whether the leader of this term was elected by voters that had heard from no leader for a while. A
+    /// sole voter elects itself at once.
     pub(super) fn elected_after_silence(&self, term: Term) -> bool {
         self.electorate(term).is_some()
     }
@@ -340,7 +342,7 @@ impl LogCore {
         (is_as_at_election && has_several).then_some(groups)
     }
 
-    /// The link to a node has ended; when that node leads, another may have to.
+    /// Notes that the link to a node was lost; if that node leads, an election may be needed.
     pub(super) fn link_ended(&self, node: NodeId) {
         if self.leader_now().is_some_and(|(leader, _)| leader == node) {
             self.lost_leader.send_replace(Some(node));

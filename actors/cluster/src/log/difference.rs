@@ -5,11 +5,8 @@
 
 use super::raft::LogId;
 
-/// The position of an applied entry that the leader's log has otherwise. `sent` are the ids that the leader sent, in order;
-/// `own` looks up one of this node's log, as long as the log has it.
-///
-/// # Errors
-/// When the log cannot be read.
+/// The position of an applied entry that differs in the leader's log. `sent` are the log IDs that the leader
+/// sent, in order; `own` looks up an ID in this node's log, unless it is compacted.
 pub(super) fn contradiction<E>(
     applied: Option<LogId>,
     sent: impl IntoIterator<Item = LogId>,
@@ -28,7 +25,7 @@ pub(super) fn contradiction<E>(
     };
     let agrees = match own {
         Some(own) => own == theirs,
-        // Leaders only follow each other: no earlier entry is of a later one.
+        // Terms never decrease along a log: an earlier entry cannot be from a later leader.
         None => theirs.leader_id <= applied.leader_id,
     };
     Ok((!agrees).then_some(theirs.index))

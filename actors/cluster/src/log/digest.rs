@@ -1,9 +1,9 @@
-//! A running digest of the applied entries. Nodes whose logs look alike and whose states differ notice it by this.
+//! A running digest of the applied entries. It detects diverged states on nodes whose logs look alike.
 //!
-//! The digest of an entry continues the digest of the entry before, so one number stands for the whole history. It covers
-//! the position of each entry, the random names of its requests, and their outcomes. It is part of the replicated state,
-//! and begins at the entry with which the cluster reaches [`ClusterFormat::V2`]: 0.1 nodes do not continue it. CRC-32
-//! finds accidents, not forgeries.
+//! The digest of an entry continues the digest of the entry before, so one number stands for the whole
+//! history. It covers the position of each entry, the random IDs of its requests, and their outcomes. It is
+//! part of the replicated state, and begins at the entry with which the cluster reaches
+//! [`ClusterFormat::V2`]: 0.1 nodes do not continue it. CRC-32 finds accidents, not forgeries.
 
 use std::collections::VecDeque;
 

@@ -1,7 +1,8 @@
 //! The log's entries and this node's vote on the disk.
 //!
-//! A write returns once it is on the disk; it shares its sync with whatever else the store writes at that moment. The last
-//! entries are kept in memory too, because they are read again at once: to be replicated and to be applied.
+//! A write returns once it is durable; it shares its fsync with the store's other writes of that moment. The
+//! last entries are kept in memory too, because they are read again at once: to be replicated and to be
+//! applied.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -22,8 +23,8 @@ const VOTE: &str = "vote";
 const PURGED: &str = "purged";
 /// The entry that a received state ends with, while this state takes the place of the node's own.
 const RESTART: &str = "restart";
-/// Entries that one message carries take no more than this, so that it stays below
-/// [`wire::MESSAGE_BYTES_MAX`] with what else is in it. A single larger entry goes alone.
+/// The maximum size of the entries in one message, which keeps the whole message below
+/// [`wire::MESSAGE_BYTES_MAX`]. A single larger entry is sent alone.
 pub(super) const REPLICATED_BYTES_MAX: usize = 192 * 1024;
 /// Entries kept in memory.
 const CACHE_BYTES_MAX: usize = 2 * 1024 * 1024;
@@ -72,7 +73,7 @@ impl LogEntries {
         self.written_bytes.load(Ordering::Relaxed)
     }
 
-    /// Of a log that does not lead to `last`, which was committed, removes the end that was not.
+    /// Truncates the log if its entry at the index of the committed entry `last` conflicts with it.
     pub(super) async fn forget_others_than(&self, last: LogId) -> Result<(), EntriesError> {
         let there = self.read(last.index..=last.index, usize::MAX)?.pop();
         match there {
@@ -115,7 +116,7 @@ impl LogEntries {
         Ok(entry.map(|entry| entry.log_id))
     }
 
-    /// Entries in `range`, as many from its beginning as take no more than `bytes_max`, at least one if there is one.
+    /// The first entries in `range` that fit into `bytes_max`; at least one, if the range has any.
     pub(super) fn read(
         &self,
         range: impl RangeBounds<u64>,
@@ -149,7 +150,7 @@ impl LogEntries {
         let last = last.map(|entry| *entry.get_log_id());
         Ok(LogState {
             last_purged_log_id: purged,
-            // What a purge that was cut off left behind is none.
+            // Entries that an interrupted purge left behind do not count.
             last_log_id: last.max(purged),
         })
     }

@@ -1,4 +1,4 @@
-//! What can go wrong with a write, said so that the writer knows whether it happened.
+//! Errors of the log. Each tells the writer whether the write may have been applied.
 
 use thiserror::Error;
 use troupe_protocol::error::{Code, Coded};
@@ -17,7 +17,7 @@ pub enum LogError {
         /// The reason.
         reason: String,
     },
-    /// It was handed over, and nothing was heard in time.
+    /// The request was sent, but no answer came in time.
     #[error(
         "the cluster did not confirm the change ({reason}). Before you retry, check whether the change was made"
     )]
@@ -52,7 +52,7 @@ pub enum LogError {
     /// Too many writes wait already; nothing was written.
     #[error("{waiting} changes are already waiting to be written; retry later")]
     Overloaded { waiting: usize },
-    /// Only the leader can tell, and this node is not it.
+    /// Only the leader can answer, and this node is not the leader.
     #[error(
         "this node is not the leader{}",
         leader.map(|leader| format!("; the leader is node {leader}")).unwrap_or_default()
@@ -64,12 +64,12 @@ pub enum LogError {
     /// This node's log has stopped: its disk failed.
     #[error("the replicated log of this node has stopped ({reason}); restart the node")]
     Stopped { reason: String },
-    /// Another node asked something that is no question to a log.
+    /// Another node's request cannot be decoded.
     #[error(
         "cannot decode a request from node {from} ({reason}). If the nodes run different releases, upgrade the older node"
     )]
     Misunderstood { from: NodeId, reason: String },
-    /// This node takes no entries until its state is repaired.
+    /// This node accepts no entries until its state is repaired.
     #[error(
         "this node is replacing its state, which differs from the leader's since log entry {entry}; retry \
          later"
@@ -84,7 +84,7 @@ pub enum LogError {
     /// The records cannot be read or written.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// A backup is not whole, or cannot be read or written.
+    /// A backup is incomplete or damaged, or cannot be read or written.
     #[error("cannot process the backup: {reason}")]
     Backup { reason: String },
 }

@@ -1,7 +1,8 @@
-//! A write or a linearizable read from any node: to the leader, wherever it is, as often as needed, but never twice.
+//! Forwards a write or a linearizable read from any node to the leader, with retries. A write is applied at
+//! most once.
 //!
-//! A request keeps its name however often it is handed over, and the log remembers the names of the last requests: so what
-//! may have been written already can be handed to the next leader without harm.
+//! A request keeps its ID across retries, and the log remembers the IDs of recent requests. So a write that
+//! may have been applied already can safely be sent to the next leader.
 
 use std::time::Duration;
 
@@ -19,9 +20,9 @@ use super::serve;
 use super::transport::TransportError;
 use super::wire::{LeaderAnswer, LogRequest};
 
-/// The pause before a request is handed over again: half of this and a random part of the other half.
+/// The pause before a retry: half of this, plus a random part of the other half.
 const PAUSE: Duration = Duration::from_millis(40);
-/// The longest that one attempt waits for its answer while the leader may be gone without a word.
+/// The timeout of one attempt, in case the leader has failed silently.
 const ATTEMPT_MAX: Duration = Duration::from_secs(4);
 
 /// Writes a command, and waits until this node has applied it.
@@ -114,7 +115,7 @@ enum LeaderRequest {
     ReadIndex,
 }
 
-/// The attempts to have the leader do something.
+/// The attempts to get one request to the leader.
 struct ForwardAttempt<'a> {
     core: &'a LogCore,
     deadline: Deadline,
@@ -134,7 +135,7 @@ impl<'a> ForwardAttempt<'a> {
         }
     }
 
-    /// The leader's answer, and whether it may be about a repetition.
+    /// The leader's answer, and whether an earlier attempt may have been carried out.
     async fn run(mut self, ask: LeaderRequest) -> Result<(LeaderAnswer, bool), LogError> {
         loop {
             if let Err(stopped) = self.core.refuse_stopped() {
@@ -188,7 +189,7 @@ impl<'a> ForwardAttempt<'a> {
         Some(answer.unwrap_or_else(unknown))
     }
 
-    /// Nothing when the leader could not be asked.
+    /// `None` when the leader could not be asked, or did not answer.
     async fn ask_there(
         &mut self,
         leader: NodeId,
@@ -219,7 +220,7 @@ impl<'a> ForwardAttempt<'a> {
         }
     }
 
-    /// Waits for an answer, but not for that of a leader whose turn is over: the next one may be asked at once.
+    /// Waits for an answer, unless another node becomes the leader: that one can be asked at once.
     async fn unless_it_ends<T>(
         &self,
         leader: NodeId,
@@ -243,7 +244,8 @@ impl<'a> ForwardAttempt<'a> {
         let wait = Duration::from_millis(self.core.settings.leaderless_ms_max);
         let give_up_at = self.core.reach.lock().give_up_at(wait);
         if give_up_at.is_some_and(|at| at <= Instant::now()) && self.may_have.is_none() {
-            // No leader was reachable for long. One attempt, if a leader is known, finds out when that is over.
+            // No leader has been reachable for a long time, so fail fast. One attempt, if a leader is known,
+            // detects the recovery.
             return match known {
                 Some(leader) if self.hint.is_none() => {
                     self.hint = Some(leader);

@@ -1,7 +1,8 @@
-//! A leader hands over: because it lost its vote, or because its node is about to stop.
+//! Leadership transfer: when the leader is no longer a voter, or its node is about to stop.
 //!
-//! Voters grant no vote while they hear of a leader. So it falls silent, takes no writes, and when they are free to vote
-//! it asks one of them to stand for election. Writes wait meanwhile, at whatever node, for less than a second.
+//! Voters grant no vote while they hear from a leader. So the leader stops its heartbeats and accepts no
+//! writes; once the voters may vote, it asks one of them to start an election. Writes on all nodes wait
+//! meanwhile, for less than a second.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -14,12 +15,12 @@ use super::error::LogError;
 use super::wire::LogRequest;
 use troupe_runtime::Deadline;
 
-/// What clocks and messages may take beyond the time after which voters are free.
+/// A margin for clocks and messages, added to the time after which voters may vote.
 const MARGIN: Duration = Duration::from_millis(50);
-/// After this time without another leader, it continues to lead.
+/// If no other node is elected within this time, this node continues to lead.
 const ELECTION_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Has another node lead. Returns once some other node does.
+/// Transfers the leadership to a node. Returns once any other node leads.
 pub(super) async fn run(core: &LogCore, to: NodeId, deadline: Deadline) -> Result<(), LogError> {
     let _silence = HandoverGuard::begin(core);
     let free_after = Duration::from_millis(core.settings.election_max_ms) + MARGIN;
@@ -41,7 +42,7 @@ pub(super) async fn run(core: &LogCore, to: NodeId, deadline: Deadline) -> Resul
     }
 }
 
-/// While this is there, this node neither speaks as leader nor takes writes.
+/// While this guard exists, this node sends no heartbeats and accepts no writes.
 struct HandoverGuard<'a>(&'a LogCore);
 
 impl<'a> HandoverGuard<'a> {

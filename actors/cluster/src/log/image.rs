@@ -169,7 +169,7 @@ impl<R: Read> ImageReader<R> {
         &self.header
     }
 
-    /// The next chunk; nothing after the last, once the end was found to be right.
+    /// The next chunk; `None` after the last, once the checksum is verified.
     pub fn next_chunk(&mut self) -> Result<Option<Vec<u8>>, ImageError> {
         let bytes = u32::from_le_bytes(self.take()?) as usize;
         if bytes > CHUNK_BYTES_MAX {
@@ -192,7 +192,7 @@ impl<R: Read> ImageReader<R> {
         Ok(None)
     }
 
-    /// Reads to the end, and says whether all is right.
+    /// Reads to the end, and verifies the checksum.
     pub fn verify(mut self) -> Result<(), ImageError> {
         while self.next_chunk()?.is_some() {}
         Ok(())

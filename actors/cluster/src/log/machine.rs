@@ -1,8 +1,9 @@
-//! What the log's entries do to the replicated state.
+//! The Raft state machine: applies the log's entries to the replicated state.
 //!
-//! The same entries leave the same state on every node: whatever decides here is in the entries or in the state itself.
-//! Beside the records of others, the state holds trees of the log's own: the membership with its labels and placements, the log's
-//! configuration (the voters), the requests of the last entries, and the running digest.
+//! The same entries produce the same state on every node: every input is in the entries or in the state
+//! itself. Beside the records of other components, the state holds the log's own trees: the membership with
+//! its labels and placements, the Raft configuration (the voters), the requests of the last entries, and the
+//! running digest.
 
 mod apply;
 mod storage;
@@ -57,11 +58,11 @@ pub(super) struct StateMachine {
     state: ReplicatedState,
     snapshots: Snapshots,
     shared: Arc<Mutex<AppliedPosition>>,
-    /// Which openraft this was handed to.
+    /// The instance of openraft that uses this clone.
     user: u64,
 }
 
-/// How far the state is; locked for moments only, also while the disk is slow.
+/// The applied position. Its lock is held only briefly, even while the disk is slow.
 #[derive(Default)]
 struct AppliedPosition {
     applied: Option<LogId>,
@@ -84,7 +85,7 @@ struct MachineState {
     trees: LogTrees,
     applied: Option<LogId>,
     membership: Arc<Membership>,
-    /// That of the membership.
+    /// The cluster format that the membership allows.
     format: ClusterFormat,
     configuration: StoredMembership,
     requests: RecentRequests,
@@ -234,7 +235,7 @@ impl StateMachine {
         &self.snapshots
     }
 
-    /// For an openraft that starts now. What an earlier one still wants to apply is refused.
+    /// A clone for a new instance of openraft. Earlier instances can no longer apply entries.
     pub(super) fn in_use(&self) -> Self {
         let mut inner = self.inner.lock();
         inner.user += 1;
@@ -259,7 +260,8 @@ impl StateMachine {
         self.shared.lock().digests.compare(theirs)
     }
 
-    /// The state as it is now, in a file that is no snapshot of this node's own: the caller discards it.
+    /// The current state in a temporary file, which does not become this node's snapshot: the caller discards
+    /// it.
     pub(super) async fn copy(&self) -> Result<(SnapshotMeta, SnapshotFile), MachineError> {
         let machine = self.clone();
         let copied = blocking(move || {
@@ -270,9 +272,9 @@ impl StateMachine {
         copied.await?
     }
 
-    /// Replaces the whole state and the log by the snapshot that was received for this, if there is one. Interrupted at any
-    /// point, it is done again at the next start; until then the former state and log are there. To be done while no
-    /// openraft runs.
+    /// Replaces the whole state and the log with the snapshot that a repair has received, if there is one. If
+    /// this is interrupted at any point, it is repeated at the next start; until then the former state and
+    /// log remain. Must be called while no openraft runs.
     pub(super) async fn finish_replacing(&self, entries: &LogEntries) -> Result<(), MachineError> {
         let Some(last) = entries.to_restart_at()? else {
             return Ok(());
@@ -302,7 +304,7 @@ impl StateMachine {
         };
         let state = self.state.snapshot().and_then(|state| {
             let position = state.position().map(wire::decode::<Option<LogId>>);
-            // Between the moment when another state is in the store and the one when it is known here, they differ.
+            // The two positions differ while another state is in the store but not yet loaded here.
             match position.transpose() {
                 Ok(position) if position.flatten() == inner.applied => Ok(state),
                 _ => Err(StoreError::Overtaken {
@@ -313,8 +315,8 @@ impl StateMachine {
         (meta, state)
     }
 
-    /// Installs the snapshot whose installation was cut off, if there is one: the entries before it may be gone already.
-    /// To be done before openraft looks at the state.
+    /// Completes an interrupted installation of a snapshot, if there is one: the entries before it may be
+    /// purged already. Must be called before openraft reads the state.
     pub(super) async fn finish_installing(&self, entries: &LogEntries) -> Result<(), MachineError> {
         let snapshots = self.snapshots.clone();
         let Some((meta, file)) = blocking(move || snapshots.to_install()).await? else {

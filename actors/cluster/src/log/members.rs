@@ -21,10 +21,7 @@ const VERSION_BYTES_MAX: usize = 64;
 /// The keys of all kept processes: about 1,000. Further processes move back as soon as their member returns.
 const KEPT_BYTES_MAX: usize = 16 * 1024;
 
-/// The membership after a command; nothing when the command changes nothing.
-///
-/// # Errors
-/// When the membership does not allow it.
+/// The membership after a command; `None` when the command changes nothing.
 pub(super) fn after(
     membership: &Membership,
     command: &MemberCommand,
@@ -101,7 +98,8 @@ fn place(membership: &mut Membership, changes: &[PlacementChange]) {
     }
 }
 
-/// Keeping moves nothing: a member keeps only what it owns, and only as much as the record holds.
+/// Pinning moves no process: a member keeps only processes that it owns, and only as many as fit into the
+/// record.
 fn keep(membership: &mut Membership, id: NodeId, keys: &BTreeSet<String>) {
     let bytes = |key: &String| key.len() + r#""","#.len();
     let of_others = membership.pinned.iter().filter(|(other, _)| **other != id);
@@ -169,13 +167,14 @@ fn add(membership: &mut Membership, member: &Member) -> Result<(), MemberRefusal
     Ok(())
 }
 
-/// What the state cannot hold is refused by it, on every node alike: an entry that cannot be applied would stop them all.
+/// Refuses values that the record cannot hold, on every node alike: an entry that cannot be applied would
+/// stop all nodes.
 fn refuse_too_long(addresses: [&str; 2], version: &str) -> Result<(), MemberRefusal> {
     let address = addresses.map(|address| ("an address", address, ADDRESS_BYTES_MAX));
     let mut texts = address
         .into_iter()
         .chain([("a version", version, VERSION_BYTES_MAX)]);
-    // In the record these take more than one byte each, and they are in no address and no version.
+    // These characters need escapes in the record, and occur in no valid address or version.
     let is_odd = |letter: char| letter.is_control() || letter == '"' || letter == '\\';
     let is_too_much = |text: &str, max| text.len() > max || text.contains(is_odd);
     match texts.find(|(_, text, bytes_max)| is_too_much(text, *bytes_max)) {
@@ -225,7 +224,7 @@ fn set_role(membership: &mut Membership, id: NodeId, role: Role) -> Result<(), M
     Ok(())
 }
 
-/// When no other voter is up, the next best member takes over its role, so that one voter remains.
+/// Removes a member; refused unless another voter is running.
 fn remove(membership: &mut Membership, id: NodeId) -> Result<(), MemberRefusal> {
     member(membership, id)?;
     refuse_last_voter(membership, id)?;

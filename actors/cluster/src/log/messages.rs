@@ -1,4 +1,4 @@
-//! How the rest of the node uses the log.
+//! The log's interface for the rest of the node.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -39,12 +39,10 @@ impl std::fmt::Debug for LogHandle {
 }
 
 impl LogHandle {
-    /// Opens the log in this store and starts to take part. Nothing is written before [`run`](Self::run) runs, which is what
-    /// the log's actor does. A fresh log belongs to no cluster: [`initialize`](Self::initialize) makes one, or a leader of
-    /// another takes it in once [`MemberCommand::Add`] was written there.
-    ///
-    /// # Errors
-    /// When the stored data cannot be read.
+    /// Opens the log in this store and starts Raft. Nothing is written before the log's actor calls
+    /// [`run`](Self::run). A fresh log belongs to no cluster: [`initialize`](Self::initialize) creates one,
+    /// or the leader of an existing cluster replicates to this node once [`MemberCommand::Add`] was written
+    /// there.
     #[boxed_future]
     pub async fn open(
         own: NodeId,
@@ -57,14 +55,11 @@ impl LogHandle {
     }
 
     /// Makes this node the only voter of a new log. Does nothing when the log has begun already.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub async fn initialize(&self) -> Result<(), LogError> {
         self.core.initialize().await
     }
 
-    /// Does the log's work, until cancelled; may be run again then.
+    /// Runs the log's background tasks until cancelled; may be called again afterwards.
     pub async fn run(&self) {
         let core = &self.core;
         tokio::join!(
@@ -98,9 +93,6 @@ impl LogHandle {
     }
 
     /// Changes the membership; as [`write`](Self::write).
-    ///
-    /// # Errors
-    /// As [`write`](Self::write).
     #[boxed_future]
     pub async fn change(
         &self,
@@ -110,8 +102,8 @@ impl LogHandle {
         self.write(LogCommand::Member(command), deadline).await
     }
 
-    /// Afterwards reads on this node show everything that was acknowledged anywhere before this was called. Gives the
-    /// number of the entry up to which this node has applied the log at least.
+    /// A read barrier: afterwards, reads on this node show everything that was acknowledged anywhere before
+    /// the call. Returns the number of an entry that this node has applied, and that covers these writes.
     ///
     /// # Errors
     /// When no majority can be reached.
@@ -120,8 +112,9 @@ impl LogHandle {
         forward::linearize(&self.core, deadline).await
     }
 
-    /// Returns once a majority of the voters has followed this node in something that it sent after this was called: so no
-    /// other node led at that moment. Takes up to a heartbeat longer than a round trip, and costs no messages.
+    /// Returns once a majority of the voters has acknowledged a message that this node sent after the call:
+    /// so no other node led at that moment. Takes up to a heartbeat interval longer than a round trip, and
+    /// costs no messages.
     ///
     /// # Errors
     /// When this node does not lead, or no majority answers.
@@ -130,9 +123,6 @@ impl LogHandle {
     }
 
     /// As [`confirm_leadership`](Self::confirm_leadership), within a round trip, at the cost of a heartbeat.
-    ///
-    /// # Errors
-    /// As there.
     pub async fn confirm_leadership_now(
         &self,
         deadline: Deadline,
@@ -152,8 +142,8 @@ impl LogHandle {
         self.core.electorate(term)
     }
 
-    /// For how long this node has neither followed nor been another leader than this one. Answers only once it follows this one,
-    /// because from then on it confirms no earlier leader.
+    /// For how long this node has not followed, or been, a leader other than `leader`. Answers only once it
+    /// follows `leader`, because from then on it confirms no earlier one.
     pub async fn silence_of_others(
         &self,
         leader: NodeId,
@@ -165,14 +155,14 @@ impl LogHandle {
             let changed = tokio::time::timeout_at(deadline.instant(), leaders.changed()).await;
             changed.ok()?.ok()?;
         }
-        // The clock first: a word that arrives meanwhile must not look older than it is.
+        // Read the clock first: a heartbeat that arrives meanwhile must not look older than it is.
         let now = tokio::time::Instant::now();
         let last_word_at = self.core.words.lock().last_except((term, leader));
         Some(now.saturating_duration_since(last_word_at))
     }
 
-    /// The link to a node has ended: if it leads, it may be gone, and another should be elected as soon as voters are free
-    /// to vote.
+    /// Notes that the link to a node was lost. If that node leads, it may have failed, and an election should
+    /// start as soon as the voters may vote.
     pub fn link_ended(&self, node: NodeId) {
         self.core.link_ended(node);
     }
@@ -192,7 +182,7 @@ impl LogHandle {
         self.core.leader.subscribe()
     }
 
-    /// How far the log is.
+    /// The log's term, leader and positions.
     pub fn status(&self) -> LogStatus {
         self.core.status()
     }
@@ -202,10 +192,7 @@ impl LogHandle {
         self.core.repair.warning()
     }
 
-    /// Why this node's log has stopped, if it has.
-    ///
-    /// # Errors
-    /// [`LogError::Stopped`].
+    /// Fails with [`LogError::Stopped`] if this node's log has stopped.
     pub fn check(&self) -> Result<(), LogError> {
         self.core.refuse_stopped()
     }
@@ -251,11 +238,11 @@ impl LogHandle {
         self.change(command, deadline).await
     }
 
-    /// Waits until a member whose role is that of a learner votes no more: the log's own configuration follows the roles
-    /// step by step, and only while a majority of the remaining members is reachable.
+    /// Waits until a demoted member has left the voters: Raft's configuration follows the roles step by step,
+    /// and only while a majority of the remaining members is reachable.
     ///
     /// # Errors
-    /// [`LogError::VoteNeeded`] when it has a vote still at the deadline.
+    /// [`LogError::VoteNeeded`] if the member is still a voter at the deadline.
     pub async fn is_done_without(&self, id: NodeId, deadline: Deadline) -> Result<(), LogError> {
         let mut voters = self.core.views.voters.clone();
         let without = voters.wait_for(|voters| !voters.contains(&id));
@@ -266,7 +253,8 @@ impl LogHandle {
         }
     }
 
-    /// Has another voter lead, before this node stops. Does nothing when this node does not lead, or no other node can.
+    /// Transfers the leadership to another voter, before this node stops. Does nothing when this node does
+    /// not lead, or no other node can.
     ///
     /// # Errors
     /// When no other node was elected in time.
@@ -292,18 +280,13 @@ impl LogHandle {
     }
 
     /// The size that a snapshot would have. Reads all records.
-    ///
-    /// # Errors
-    /// When they cannot be read.
     pub async fn state_bytes(&self) -> Result<u64, LogError> {
         compaction::state_bytes(&self.core).await
     }
 
-    /// Writes all records as they are at one position of the log, while everything goes on. What this node has applied is
-    /// what is written; [`linearize`](Self::linearize) first to have all that was acknowledged. `authority` names the cluster.
-    ///
-    /// # Errors
-    /// When it cannot be read or written.
+    /// Writes all records as they are at one position of the log, without blocking writes. The backup has
+    /// what this node has applied; call [`linearize`](Self::linearize) first to include all acknowledged
+    /// writes. `authority` is the cluster's fingerprint.
     pub async fn backup<W: Write + Send + 'static>(
         &self,
         out: W,
@@ -313,11 +296,12 @@ impl LogHandle {
         backup::backup(&self.core, out, authority, made_at).await
     }
 
-    /// Makes the records of the cluster those of a backup, except those that are spared; the members stay who they are. The
-    /// backup is checked before anything is written. Not one write but many, which go on when this is no longer waited for.
+    /// Replaces the cluster's records with those of a backup, except the spared ones; the membership is
+    /// unchanged. The backup is verified before anything is written. The restore is not atomic, and continues
+    /// if the caller stops waiting.
     ///
     /// # Errors
-    /// When it is no whole backup, or a write fails.
+    /// When the backup is incomplete or damaged, or a write fails.
     pub async fn restore(
         &self,
         backup: File,
@@ -327,10 +311,10 @@ impl LogHandle {
         self.core.restores.ask(backup, spared, deadline).await
     }
 
-    /// Answers a question of another node's log.
+    /// Answers a request of another node's log.
     ///
     /// # Errors
-    /// When it is no question to a log, or this log has stopped.
+    /// When the request cannot be decoded, or this log has stopped.
     pub async fn answer(&self, from: NodeId, question: Bytes) -> Result<Bytes, LogError> {
         serve::answer(&self.core, from, &question).await
     }

@@ -1,27 +1,28 @@
-//! The replicated log: what all nodes agree on, in one order.
+//! The replicated log: Raft, on which all nodes agree on one order of writes.
 //!
-//! openraft decides; here is what it stores to, how it talks, and what its entries mean. Members that vote (one, three or
-//! five) must have an entry on the disk before it counts; the others get it too. An entry changes records of the store's
-//! replicated trees, or the membership; it does the same on every node.
+//! openraft implements the consensus; this module provides its storage, its network and its state machine. An
+//! entry is committed once a majority of the voters (one, three or five) has it on disk; learners receive it
+//! too. An entry changes records of the store's replicated trees, or the membership, and has the same effect
+//! on every node.
 //!
-//! Writes are possible at any node and happen once, however often they must be handed over. Reads are the store's: local.
-//! [`LogHandle::linearize`] waits until they show everything that was acknowledged anywhere.
+//! Any node accepts writes, and each is applied once however often it is retried. Reads are local, from the
+//! store. [`LogHandle::linearize`] waits until they show everything that was acknowledged anywhere.
 //!
 //! # Layout
-//! - `messages`: [`LogHandle`]; `command`: what is written; `error`: what can go wrong
-//! - `core`: what the parts share, and openraft; `raft`: its types and timing; `reach`: since when the leader is unknown
-//!   or unreachable
-//! - `entries`: the log on the disk; `machine`: what entries do; `requests`: so that nothing happens twice;
-//!   `snapshot`, `image`: the state in a file; `compaction`: when it is taken; `backup`: the same for people
+//! - `messages`: [`LogHandle`]; `command`: the content of entries; `error`: the errors
+//! - `core`: openraft and the shared state; `raft`: its types and timing; `reach`: since when the leader is
+//!   unknown or unreachable
+//! - `entries`: the log on the disk; `machine`: the state machine; `requests`: deduplication; `snapshot`,
+//!   `image`: the state in a file; `compaction`: when a snapshot is taken; `backup`: backups and restores
 //! - `transport`, `links`, `wire`, `network`, `serve`, `receive`: between nodes; `quorum`: when a majority last answered
 //! - `propose`: from writes to entries; `forward`: from any node to the leader
-//! - `members`: how the membership changes; `state`: who should vote; `reconcile`: the leader sees to it;
-//!   `stand`: when a voter stands for election; `hand_over`: to another leader
-//! - `recover`: going on alone after the majority was lost
-//! - `alive`: signs of life that no disk delays; `votes`: what they promise
-//! - `repair`: replaces a state that differs from the leader's; `difference`, `digest`: find that it does
+//! - `members`: how the membership changes; `state`: which members should vote; `reconcile`: the leader makes
+//!   them voters; `stand`: when a voter starts an election; `hand_over`: leadership transfer
+//! - `recover`: continuing as a single node after the majority was lost
+//! - `alive`: heartbeats that do not wait for a disk; `votes`: what their answers promise
+//! - `repair`: replaces a state that has diverged from the leader's; `difference`, `digest`: detect that
 //!
-//! What is not here: who is alive, and who owns what ([`super::placement`]).
+//! Not here: failure detection, and the ownership of placed actors ([`super::placement`]).
 
 mod alive;
 mod backup;
@@ -88,7 +89,7 @@ pub fn open_trees(store: &Store) {
     machine::LogTrees::open(store);
 }
 
-/// How often the actor looks whether the log still runs.
+/// How often the actor checks that the log still runs.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a stopping leader waits for the next one.
 const STEP_DOWN_TIMEOUT: Duration = Duration::from_secs(3);
@@ -104,8 +105,9 @@ impl Message for Check {
     }
 }
 
-/// Owns the log's work on this node. openraft's own tasks live as long as the handle; when its disk has failed they have
-/// ended, and only a restart of the node brings them back: other nodes go on, and reads here too.
+/// Owns the log's tasks on this node. openraft's own tasks live as long as the handle. After a failure of the
+/// disk they stop, and only a restart of the node brings them back; other nodes keep working, and so do reads
+/// on this node.
 pub struct LogActor {
     log: LogHandle,
 }
@@ -139,7 +141,7 @@ impl Actor for LogActor {
         if *reason != ExitReason::Shutdown {
             return;
         }
-        // So that others need not find out that this leader is gone.
+        // Transfer the leadership, so that the other nodes need not detect this leader's failure first.
         if let Err(error) = self.log.step_down(Deadline::within(STEP_DOWN_TIMEOUT)).await {
             tracing::info!(%error, "cannot hand over leadership before stopping");
         }

@@ -33,15 +33,16 @@ use super::wire::{
 };
 use troupe_runtime::Deadline;
 
-/// Learners do not elect: they need not hear several times a second that the leader lives.
+/// Learners start no elections, so they need heartbeats only rarely.
 const LEARNER_HEARTBEAT: Duration = Duration::from_secs(5);
 /// How soon a node that could not be reached is tried again.
 const RETRY_UNREACHABLE: Duration = Duration::from_millis(200);
-/// The longest that entries are waited for, which a slow disk writes, before they are sent again.
+/// How long to wait for a node with a slow disk to acknowledge entries, before they are sent again.
 const ENTRIES_TIMEOUT: Duration = Duration::from_secs(2);
 const SNAPSHOT_PART_BYTES: usize = 128 * 1024;
 const SNAPSHOT_PART_TIMEOUT: Duration = Duration::from_secs(5);
-/// Installing replaces the whole state: this time, and as much as a slow node takes for its size.
+/// The timeout for installing a snapshot, which replaces the whole state. The time that a slow node needs for
+/// the snapshot's size is added.
 const SNAPSHOT_INSTALL_TIMEOUT: Duration = Duration::from_secs(60);
 const INSTALLED_BYTES_PER_S_MIN: u64 = 500_000;
 
@@ -56,26 +57,26 @@ pub(super) struct Network {
     pub(super) votes: Arc<VoteTracker>,
 }
 
-/// The way to one node.
+/// The Raft connection to one node.
 pub(super) struct Connection {
     network: Network,
     to: NodeId,
-    /// The last heartbeat that was answered well, and when it was sent.
+    /// The last successful heartbeat, and when it was sent.
     heartbeat: Option<(Heartbeat, Instant)>,
-    /// Entries that were not answered yet. openraft waits for one heartbeat's time and then asks for them to be sent again:
-    /// for a disk that takes longer, that would only be more to do.
+    /// Entries that are not acknowledged yet. openraft retries after one heartbeat interval, but sending them
+    /// again would only add load to a slow disk.
     under_way: Option<UnderWay>,
 }
 
-/// Entries on their way to a node and to its disk.
+/// Entries in flight to a node and its disk.
 struct UnderWay {
     stretch: EntryRange,
     sent_at: Instant,
-    /// Never locked: it makes the future shareable, as openraft wants it.
+    /// Never locked: the mutex makes the future `Sync`, as openraft requires.
     answer: Mutex<BoxFuture<'static, Result<Bytes, TransportError>>>,
 }
 
-/// A stretch of the log, as a leader sends it.
+/// A range of the log, as a leader sends it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct EntryRange {
     term: Term,
@@ -84,10 +85,10 @@ struct EntryRange {
 }
 
 type AppendResponse = AppendEntriesResponse<RaftNode>;
-/// Votes fail in the same ways.
+/// Also the error of vote requests.
 type AppendError = RPCError<RaftNode, EmptyNode, RaftError<RaftNode>>;
 
-/// Why a question to another log had no usable answer.
+/// Why a request to another node's log got no usable answer.
 #[derive(Debug, thiserror::Error)]
 enum AskError {
     #[error("cannot encode the request: {0}")]
@@ -112,7 +113,7 @@ impl RaftNetworkFactory<Types> for Network {
 }
 
 impl Network {
-    /// Sends a whole state. Gives the receiver's vote.
+    /// Sends a whole state. Returns the receiver's vote.
     pub(super) async fn send_state(&self, to: NodeId, vote: Vote, state: Snapshot) -> Result<Vote, String> {
         let connection = Connection {
             network: self.clone(),
@@ -202,7 +203,7 @@ impl Connection {
 
     fn note(&self, answer: &AppendResponse, term: Term, sent_at: Instant) {
         if !matches!(answer, AppendEntriesResponse::HigherVote(_)) {
-            // As with signs of life: not if this node has voted for another meanwhile.
+            // As in `alive`: the answer does not count if this node has voted for another meanwhile.
             let note = || self.network.quorum.answered(self.to, term, sent_at);
             self.network.votes.unless_voted((term, self.network.own), note);
         }
@@ -214,7 +215,7 @@ impl Connection {
         }
         self.heartbeat.is_some_and(|(last, at)| {
             let is_fresh = at.elapsed() < LEARNER_HEARTBEAT;
-            // Behind a new way may be a new process, which knows of no leader yet.
+            // After a reconnect, the peer may be a new process that knows no leader yet.
             last == heartbeat && is_fresh && self.network.transport.is_open_since(self.to, at)
         })
     }
@@ -266,13 +267,13 @@ impl EntryRange {
         }
     }
 
-    /// Whether the other is this or its beginning, so that its answer says how far this has come.
+    /// Whether `other` is this range or a prefix of it, so that its answer also applies to this range.
     fn begins_with(&self, other: &Self) -> bool {
         let is_same = self.term == other.term && self.previous == other.previous;
         is_same && self.last >= other.last
     }
 
-    /// The answer to this, when its beginning, or more, was answered so.
+    /// The response for this range, given the response for the range `sent`.
     fn answer(&self, sent: &Self, answer: AppendResponse) -> AppendResponse {
         match answer {
             AppendEntriesResponse::Success if sent.last < self.last => {
@@ -316,7 +317,7 @@ impl RaftNetwork<Types> for Connection {
         option: RPCOption,
     ) -> Result<VoteResponse<RaftNode>, RPCError<RaftNode, EmptyNode, RaftError<RaftNode>>> {
         let deadline = Deadline::within(option.hard_ttl());
-        // openraft has a leader that was deposed, or is back, stand sooner than that.
+        // openraft would let a deposed or restarted leader start an election before this time.
         tokio::time::sleep_until(self.network.quorum.free_at()).await;
         self.network.votes.stand(candidate_of(&rpc.vote)).await;
         let answer = self.ask(&LogRequest::Vote(rpc), deadline).await;
@@ -345,7 +346,7 @@ impl RaftNetwork<Types> for Connection {
     }
 }
 
-/// What takes too much room is tried again with fewer entries.
+/// A message that is too large is retried with fewer entries.
 fn send_error(error: AskError, entries: usize) -> AppendError {
     match error {
         AskError::Request(wire::WireError::TooLarge { .. } | wire::WireError::Encode(_)) if entries > 1 => {
@@ -355,7 +356,7 @@ fn send_error(error: AskError, entries: usize) -> AppendError {
     }
 }
 
-/// What could not be handed over is tried again a little later, the rest at once.
+/// A request without an answer is retried at once; all other failures after a back-off.
 fn rpc_error(error: AskError) -> AppendError {
     match error {
         AskError::Transport(TransportError::NoAnswer(_)) => NetworkError::new(&error).into(),

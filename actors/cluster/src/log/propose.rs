@@ -1,5 +1,5 @@
-//! The leader's way from requests to entries: those that arrive together share an entry, and so one write to the disk and
-//! one round to the other voters.
+//! Group commit on the leader: requests that arrive together share a log entry, and so one write to the disk
+//! and one round of replication.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -14,27 +14,29 @@ use super::core::LogCore;
 use super::entries::REPLICATED_BYTES_MAX;
 use super::machine::number;
 
-/// Requests that wait for an entry; more are refused.
+/// The maximum number of queued requests; more are refused.
 pub(super) const WAITING_MAX: usize = 4_096;
-/// Requests that share an entry.
+/// The maximum number of requests in one entry.
 pub(super) const ENTRY_REQUESTS_MAX: usize = 256;
-/// Entries that hold back the next one: one is written while the one before goes round. More would leave less to share.
+/// The pipeline's depth: this many pending entries hold back the next one. One is written while the previous
+/// one is replicated; more would leave fewer requests to batch.
 const HOLDING_ENTRIES_MAX: usize = 2;
 /// How long an entry on the leader's disk holds back the next one. Waiting for distant voters would cost a request two round trips.
 const HOLDING_TIME_MAX: Duration = Duration::from_millis(50);
-/// Entries that wait for a majority.
+/// The maximum number of entries that wait for a majority.
 const ENTRIES_IN_FLIGHT_MAX: usize = 32;
-/// What naming a request takes, about.
+/// The approximate size of a request's ID and metadata.
 const REQUEST_BYTES: usize = 64;
 
-/// What became of a request that was handed to openraft.
+/// The outcome of a request that was submitted to openraft.
 #[derive(Debug)]
 pub(super) enum ProposalOutcome {
     /// Committed and applied, in the entry with this number.
     Done(u64, WriteOutcome),
-    /// This node does not lead, or no longer. When it `may` have been written, it may yet be committed.
+    /// This node does not lead, or no longer. If `may` is set, the request may be in the log and may yet be
+    /// committed.
     NotLeader { may: bool },
-    /// Too much waits already.
+    /// The queue is full.
     Overloaded,
     /// The log has stopped.
     Stopped(String),
@@ -45,7 +47,7 @@ struct PendingProposal {
     reply: oneshot::Sender<ProposalOutcome>,
 }
 
-/// Requests on their way to entries.
+/// The queue of requests that wait for an entry.
 pub(super) struct Proposals {
     queue: mpsc::Sender<PendingProposal>,
     /// Locked by the task that runs the proposals, again after a restart of the actor.
@@ -65,7 +67,7 @@ impl Default for Proposals {
 }
 
 impl Proposals {
-    /// Hands a request to openraft and waits for what becomes of it.
+    /// Submits a request to openraft and waits for its outcome.
     pub(super) async fn propose(&self, request: WriteRequest) -> ProposalOutcome {
         let (reply, proposed) = oneshot::channel();
         if self.queue.try_send(PendingProposal { request, reply }).is_err() {
@@ -74,16 +76,16 @@ impl Proposals {
         proposed.await.unwrap_or(ProposalOutcome::NotLeader { may: true })
     }
 
-    /// How many requests wait or are on their way.
+    /// How many requests are queued or in flight.
     pub(super) fn waiting(&self) -> usize {
         self.count.load(Ordering::Relaxed) + (WAITING_MAX - self.queue.capacity())
     }
 }
 
-/// Makes entries of requests, until cancelled.
+/// Groups requests into entries and writes them, until cancelled.
 pub(super) async fn run(core: &LogCore) {
     let waiting = core.proposals.waiting.lock().await;
-    core.proposals.count.store(0, Ordering::Relaxed); // entries of an earlier run were given up with it
+    core.proposals.count.store(0, Ordering::Relaxed); // the entries of an earlier run were cancelled
     let places = &Semaphore::new(HOLDING_ENTRIES_MAX);
     let groups = stream::unfold((waiting, VecDeque::new()), |(mut waiting, mut next)| async move {
         let place = places.acquire().await.ok()?;
@@ -103,7 +105,7 @@ pub(super) async fn run(core: &LogCore) {
     written.await;
 }
 
-/// Keeps an entry's place until only other voters delay it. Never returns.
+/// Holds an entry's permit until only other voters delay the entry. Never returns.
 async fn hold_back(core: &LogCore, place: SemaphorePermit<'_>) {
     tokio::time::sleep(HOLDING_TIME_MAX).await;
     // openraft answers once the entries before are on the disk, so a slow disk still gets few and large ones.
@@ -121,7 +123,7 @@ fn fill(next: &mut VecDeque<PendingProposal>, waiting: &mut mpsc::Receiver<Pendi
     }
 }
 
-/// As many of the first as fit into an entry.
+/// Takes as many requests from the front as fit into an entry.
 fn take_group(next: &mut VecDeque<PendingProposal>) -> Vec<PendingProposal> {
     let mut bytes = 0;
     let mut group = Vec::new();
@@ -182,7 +184,8 @@ async fn write_entry(core: &LogCore, entry: RequestBatch) -> Vec<ProposalOutcome
                 .map(|outcome| ProposalOutcome::Done(at, outcome))
                 .collect()
         }
-        // Refused at once, or removed from the log again: then it may be in the logs of others.
+        // Refused at once, or truncated from the log: in that case the entry may be in the logs of other
+        // nodes.
         Ok(Err(_)) | Err(_) => all(|| ProposalOutcome::NotLeader { may: true }),
     }
 }

@@ -1,4 +1,5 @@
-//! When a majority last answered the leader: measured from before it was asked, so that it is never too late.
+//! When a majority last acknowledged the leader. Each answer counts from when its request was sent, so the
+//! time errs on the early side.
 
 use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
@@ -20,7 +21,7 @@ pub(super) struct QuorumClock {
 }
 
 impl QuorumClock {
-    /// Of a node that was opened just now.
+    /// The clock of a node whose log has just been opened.
     pub(super) fn new(silence: Duration) -> Self {
         Self {
             answers: Mutex::default(),
@@ -30,15 +31,16 @@ impl QuorumClock {
         }
     }
 
-    /// From when on this node, in case it has led, is free to vote and to stand: each round that made it grant leases had
-    /// its own voice too. That holds after it was deposed; and after a restart, which it may have led until.
+    /// From when this node may vote and start an election, in case it has led: its own vote was part of each
+    /// round on which it based leases. That also holds after it was deposed, and after a restart, since it
+    /// may have led until then.
     pub(super) fn free_at(&self) -> Instant {
         let answers = self.answers.lock();
         let last_led = answers.values().max();
         last_led.map_or(self.opened_at, |(_, followed_at)| *followed_at) + self.silence
     }
 
-    /// A node has answered what the leader of this term sent to it at that moment.
+    /// Records that a node has answered a request that this term's leader sent at `sent_at`.
     pub(super) fn answered(&self, node: NodeId, term: Term, sent_at: Instant) {
         let mut answers = self.answers.lock();
         let answer = answers.entry(node).or_insert((term, sent_at));
@@ -48,7 +50,7 @@ impl QuorumClock {
             .send_modify(|changes| *changes = changes.wrapping_add(1));
     }
 
-    /// Whether a node has answered what the leader of this term sent then or later.
+    /// Whether a node has answered a request that this term's leader sent at `since` or later.
     pub(super) fn has_answered(&self, node: NodeId, term: Term, since: Instant) -> bool {
         let answers = self.answers.lock();
         let answer = answers.get(&node);

@@ -1,4 +1,4 @@
-//! What openraft needs to know of us: the types of the log, and its timing.
+//! The configuration of openraft: the types of the log, and its timing.
 
 use std::fmt;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use super::command::{RequestBatch, WriteOutcome};
 use super::snapshot::SnapshotFile;
 use super::stand::MARGIN;
 
-/// A node's id as openraft wants one. Travels as 128 bits, since every entry and every heartbeat holds some.
+/// A node's ID for openraft. Encoded as 128 bits, since every entry and every heartbeat contains IDs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct RaftNode(pub(super) NodeId);
 
@@ -56,7 +56,7 @@ impl<'de> Deserialize<'de> for RaftNode {
     }
 }
 
-/// What became of the requests of an entry, in their order.
+/// The outcomes of an entry's requests, in their order.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Outcomes(pub(super) Vec<WriteOutcome>);
 
@@ -81,20 +81,20 @@ pub(super) type StorageError = openraft::StorageError<RaftNode>;
 pub(super) type StorageIOError = openraft::StorageIOError<RaftNode>;
 pub(super) type Metrics = openraft::RaftMetrics<RaftNode, EmptyNode>;
 
-/// How the log behaves. Times are in milliseconds.
+/// The settings of the log. Times are in milliseconds.
 #[derive(Debug, Clone)]
 pub struct LogSettings {
-    /// How often a leader tells the others that it lives, about (openraft: every 1.5 of these).
+    /// The leader's heartbeat interval; openraft sends one about every 1.5 intervals.
     pub heartbeat_ms: u64,
-    /// A voter that has not heard of the leader for `election_max_ms` plus a random time between these two stands for
-    /// election.
+    /// The election timeout: a voter starts an election when it has not heard from the leader for
+    /// `election_max_ms` plus a random time between this and `election_max_ms`.
     pub election_min_ms: u64,
     pub election_max_ms: u64,
-    /// A leader to which the link is open may stand still for this long before a voter stands for election.
+    /// How long a leader with an open link may stall before a voter starts an election.
     pub stall_tolerance_ms: u64,
-    /// Most voters; an odd number.
+    /// The maximum number of voters; an odd number.
     pub voters_max: usize,
-    /// A voter that is down so long is replaced by a learner that is up.
+    /// A voter that is down for this long is replaced by a learner that is up.
     pub replace_voter_after: Duration,
     /// Entries after which the log is compacted into a snapshot, unless the state is large.
     pub snapshot_every_entries: u64,
@@ -128,7 +128,7 @@ impl LogSettings {
         Duration::from_millis(self.heartbeat_ms)
     }
 
-    /// How long voters that have heard of a leader vote for no other.
+    /// How long a voter that has heard from a leader votes for no other.
     pub(super) fn silence_before_election(&self) -> Duration {
         Duration::from_millis(self.election_max_ms)
     }
@@ -139,7 +139,7 @@ impl LogSettings {
         stall.max(self.silence_before_election()) + MARGIN
     }
 
-    /// A leader that has not heard of a majority for so long takes no writes.
+    /// A leader that has not heard from a majority for this long accepts no writes.
     pub(super) fn quorum_lost_after(&self) -> Duration {
         Duration::from_millis(self.election_max_ms + self.election_max_ms.max(self.stall_tolerance_ms))
     }

@@ -10,13 +10,13 @@ use super::core::Leader;
 /// For how long the leader has been unknown or unreachable.
 #[derive(Debug, Default)]
 pub(super) struct LeaderReachability {
-    /// Since when none is known.
+    /// Since when no leader is known.
     leaderless_since: Option<Instant>,
-    /// Since when the one that is known cannot be reached from here.
+    /// Since when the known leader has been unreachable from this node.
     unreachable_since: Option<(NodeId, Instant)>,
     /// Since when this node leads.
     leads_since: Option<Instant>,
-    /// When the leader was last heard of.
+    /// When this node last heard from the leader.
     heard_at: Option<Instant>,
 }
 
@@ -44,7 +44,7 @@ impl LeaderReachability {
         self.leads_since
     }
 
-    /// When the leader was last heard of.
+    /// When this node last heard from the leader.
     pub(super) fn heard_at(&self) -> Option<Instant> {
         self.heard_at
     }
@@ -54,7 +54,7 @@ impl LeaderReachability {
         self.heard_at = Some(Instant::now());
     }
 
-    /// The leader took or answered something.
+    /// The leader has answered a request.
     pub(super) fn reached(&mut self) {
         self.unreachable_since = None;
     }

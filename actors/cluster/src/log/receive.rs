@@ -15,8 +15,8 @@ use super::repair::{self, Repair};
 use super::snapshot::{SnapshotError, SnapshotFile, Snapshots};
 use super::wire::{SnapshotAnswer, SnapshotPart};
 
-/// At most one snapshot is received at a time: a leader that begins another gives up the first. One that is being installed
-/// is not given up, and no other is begun meanwhile.
+/// At most one snapshot is received at a time: a new transfer aborts the previous one. An installation is
+/// never aborted, and no transfer begins during it.
 #[derive(Default)]
 pub(super) struct SnapshotReceiver {
     receiving: Mutex<Option<IncomingSnapshot>>,
@@ -41,12 +41,12 @@ impl Drop for IncomingSnapshot {
 }
 
 impl SnapshotReceiver {
-    /// Removes a snapshot that was received in part. A leader that still sends it begins again.
+    /// Discards a partly received snapshot. A leader that still sends it starts again.
     pub(super) async fn give_up(&self) {
         *self.receiving.lock().await = None;
     }
 
-    /// Takes the next part.
+    /// Receives the next part.
     pub(super) async fn part(
         &self,
         core: &LogCore,
@@ -131,12 +131,12 @@ impl SnapshotReceiver {
     }
 }
 
-/// A snapshot that was received, on its way into the state.
+/// The installation of a received snapshot.
 struct Installation {
     raft: Raft,
     snapshots: Snapshots,
     received: IncomingSnapshot,
-    /// Takes the snapshot in openraft's place: it replaces a state that differs.
+    /// Set if the snapshot replaces a diverged state: the repair then installs it instead of openraft.
     repair: Option<Arc<Repair>>,
     _turn: OwnedMutexGuard<()>,
 }
@@ -168,7 +168,7 @@ impl Installation {
         };
         let installed = self.raft.install_full_snapshot(vote, snapshot).await;
         let SnapshotResponse { vote } = installed.map_err(|error| stopped(&error))?;
-        // It is there still if openraft had no need of it.
+        // The file still exists if openraft did not need the snapshot.
         self.snapshots.forget_to_install();
         Ok(SnapshotAnswer::Taken { vote })
     }

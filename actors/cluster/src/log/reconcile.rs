@@ -15,9 +15,9 @@ use super::state::{DownSince, LeaderView, MembershipStep, next_step};
 use super::{forward, hand_over};
 use troupe_runtime::Deadline;
 
-/// How often it is looked whether anything is to be done, when nothing suggests it.
+/// How often the configuration is checked when no change triggers a check.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// The longest a step may take; it is tried again then.
+/// The timeout of a step, after which it is retried.
 const STEP_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long openraft may take to report a change.
 const SETTLE: Duration = Duration::from_millis(50);
@@ -26,7 +26,7 @@ const LAST_WORDS: Duration = Duration::from_millis(500);
 /// A member that lacks at most this number of entries counts as up to date.
 const CAUGHT_UP_ENTRIES: u64 = 200;
 
-/// Looks and acts whenever the membership or the leader changes, and every now and then, until cancelled.
+/// Reconciles whenever the membership or the leader changes, and periodically, until cancelled.
 pub(super) async fn run(core: &LogCore) {
     let mut membership = core.views.membership.clone();
     let mut leader = core.leader.subscribe();
@@ -54,7 +54,7 @@ pub(super) async fn run(core: &LogCore) {
     }
 }
 
-/// A node that votes alone need not wait whether another leads.
+/// A sole voter elects itself at once, because no other node can lead.
 async fn stand_if_alone(core: &LogCore) {
     // openraft's metrics may not show the voters yet.
     let raft = core.raft();
@@ -123,7 +123,7 @@ async fn carry_out(core: &LogCore, step: MembershipStep) -> Result<(), LogError>
             ChangeMembers::RemoveNodes(raft_nodes(nodes))
         }
     };
-    // Former voters go on getting entries, until they are dropped.
+    // Former voters stay learners until they are dropped.
     let raft = core.raft();
     let changed = raft.change_membership(change, true);
     match tokio::time::timeout(STEP_TIMEOUT, changed).await {

@@ -1,4 +1,4 @@
-//! Recovery from a lost majority: the log of one member, of which no node is running, goes on with that member alone.
+//! Recovery from a lost majority: makes one stopped member the only member of its cluster.
 //!
 //! openraft counts the newest configuration in the log, committed or not. So recovery appends two entries: a configuration in
 //! which this node is the only voter, and the removal of all other members. At the next start, the node elects itself and
@@ -19,7 +19,7 @@ use super::machine::{StateMachine, number};
 use super::members;
 use super::raft::{LogId, RaftEntry, RaftNode, Vote};
 
-/// Why a node cannot go on alone.
+/// Why a node cannot be recovered.
 #[derive(Debug, thiserror::Error)]
 pub enum RecoveryError {
     /// There is no log.
@@ -27,7 +27,7 @@ pub enum RecoveryError {
         "this node has never belonged to a cluster, so there is nothing to recover; start the node as usual"
     )]
     NoCluster,
-    /// It is no member.
+    /// The node is not a member.
     #[error("the cluster has removed this node. Recover another node, or restore a backup")]
     Removed,
     #[error("access to the replicated log failed ({0})")]
@@ -40,7 +40,7 @@ impl From<StoreError> for RecoveryError {
     }
 }
 
-/// A log that is about to go on alone. Nothing is written before [`finish`](Self::finish).
+/// A prepared recovery. Nothing is written before [`finish`](Self::finish).
 pub struct Recovery {
     own: NodeId,
     entries: LogEntries,
@@ -51,9 +51,6 @@ pub struct Recovery {
 
 impl Recovery {
     /// Reads the log in the store of a node that does not run.
-    ///
-    /// # Errors
-    /// When the log cannot be read, or belongs to no cluster of which this node is a member.
     pub async fn begin(own: NodeId, store: &Store) -> Result<Self, RecoveryError> {
         let mut entries = LogEntries::open(store)?;
         let (machine, views) = StateMachine::open(store).map_err(|error| failed(&error))?;
@@ -100,7 +97,7 @@ impl Recovery {
             from,
             state: MemberState::Up,
         };
-        // A change that is not needed is refused and harms nothing.
+        // A command that is not needed is refused, which is harmless.
         let mut commands = vec![
             MemberCommand::SetRole {
                 id: own,
@@ -149,7 +146,7 @@ impl Recovery {
     }
 }
 
-/// What an entry does to the membership.
+/// Applies an entry's changes of the membership.
 fn follow(membership: &mut Membership, entry: RaftEntry) {
     let EntryPayload::Normal(entry) = entry.payload else {
         return;

@@ -1,14 +1,15 @@
-//! A node whose replicated state differs from the leader's replaces its own.
+//! Repair: a node whose replicated state has diverged from the leader's replaces its own.
 //!
-//! Nodes differ after a voter came back with an older copy of its disk: entries that were acknowledged before are then
-//! missing at a majority, and others take their positions. The node that still has them notices it in two ways: the leader's
-//! log contradicts what it has applied ([`super::difference`]), or its digest is another ([`super::digest`]).
+//! Nodes diverge after a voter came back with an older copy of its disk: acknowledged entries are then
+//! missing at a majority, and others take their positions. A node that still has the old entries detects this
+//! in two ways: the leader's log contradicts what it has applied ([`super::difference`]), or its digest
+//! differs ([`super::digest`]).
 //!
-//! From then on the node takes no more entries and counts for no majority. It asks the leader for the whole state, which
-//! holds all that the leader had committed by then and all that this node had acknowledged to it. Only when that state is on
-//! the disk does it take the place of the former state and log, in one step that a crash cannot interrupt
-//! ([`StateMachine::finish_replacing`](super::machine::StateMachine::finish_replacing)). So no vote is ever based on a log that was
-//! discarded and not yet replaced.
+//! From then on the node accepts no more entries and counts for no majority. It asks the leader for the whole
+//! state, which holds all that the leader had committed by then and all that this node had acknowledged to
+//! it. Only when that state is on the disk does it replace the former state and log, in one step that a crash
+//! cannot interrupt ([`StateMachine::finish_replacing`](super::machine::StateMachine::finish_replacing)). So
+//! no vote is ever based on a log that was discarded and not yet replaced.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -41,20 +42,20 @@ const COMPARE_INTERVAL: Duration = Duration::from_secs(1);
 const COMPARE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a leader that sees a difference may take to confirm that it still leads; less than [`COMPARE_TIMEOUT`].
 const CONFIRMATION_TIMEOUT: Duration = Duration::from_millis(1_500);
-/// The pause before the leader is asked again for its state.
+/// The pause before the leader's state is requested again.
 const ASK_AGAIN_AFTER: Duration = Duration::from_millis(300);
 /// The longest that the leader may take to send its state.
 const SEND_TIMEOUT: Duration = Duration::from_secs(600);
-/// How long the leader waits until it has applied what its state must hold.
+/// How long the leader waits to apply the entries that the requested state must include.
 const APPLY_TIMEOUT: Duration = Duration::from_secs(10);
-/// For how long the status tells that the state was replaced.
+/// For how long the status reports that the state was replaced.
 const TOLD_FOR: Duration = Duration::from_secs(3_600);
 
-/// The repair of this node, and the leader's part in that of others.
+/// The state of this node's repair, and of the leader's part in the repair of others.
 pub(super) struct Repair {
     /// The number of an entry that differs, until the state is replaced.
     differs_at: watch::Sender<Option<u64>>,
-    /// Held in common while entries are taken.
+    /// Read-locked while entries are appended.
     taking: RwLock<()>,
     expected: Mutex<ExpectedState>,
     is_replacing: AtomicBool,
@@ -71,7 +72,7 @@ enum ExpectedState {
     Nothing,
     /// A state with at least this number of entries.
     Entries(u64),
-    /// It is kept on the disk, and ends with this entry.
+    /// The state is stored on the disk, and ends with this entry.
     Received(Option<LogId>),
 }
 
@@ -89,7 +90,7 @@ impl Default for Repair {
 }
 
 impl Repair {
-    /// Whether the log stands still because another state takes its place.
+    /// Whether the log is paused while its state is replaced.
     pub(super) fn is_replacing(&self) -> bool {
         self.is_replacing.load(Ordering::SeqCst)
     }
@@ -99,7 +100,7 @@ impl Repair {
         self.differs_at.borrow().is_some()
     }
 
-    /// Whether the leader's state, which ends so, may take the place of this node's.
+    /// Whether the leader's state with this metadata may replace this node's.
     pub(super) fn expects(&self, meta: &SnapshotMeta) -> bool {
         match &*self.expected.lock() {
             ExpectedState::Entries(entries) => number(meta.last_log_id.as_ref()) >= *entries,
@@ -112,7 +113,7 @@ impl Repair {
         *self.expected.lock() = ExpectedState::Received(meta.last_log_id);
     }
 
-    /// What the status says about it.
+    /// The warning for the cluster's status, if any.
     pub(super) fn warning(&self) -> Option<ClusterWarning> {
         if let Some(entry) = *self.differs_at.borrow() {
             return Some(ClusterWarning::StateDiffers { entry });
@@ -156,7 +157,8 @@ pub(super) async fn take(
             Err(error) => return Err(core.fatal(error)),
         }
     };
-    // The leader goes on being heard, so that this node does not stand for election. An outdated one is refused here.
+    // Still pass on a heartbeat, so that this node starts no election. openraft refuses an outdated leader
+    // here.
     let heartbeat = AppendEntriesRequest {
         vote: sent.vote,
         prev_log_id: None,
@@ -283,7 +285,7 @@ async fn replace_state(core: &LogCore, entry: u64) -> Result<(), LogError> {
     if !repair.is_replacing() {
         match core.leader_now() {
             Some((leader, _)) if leader == core.own => {
-                // The others compare themselves with this node now.
+                // This node leads now, so its state is the reference for the others.
                 repair.differs_at.send_replace(None);
                 return Ok(());
             }
@@ -304,7 +306,7 @@ async fn replace_state(core: &LogCore, entry: u64) -> Result<(), LogError> {
     Ok(())
 }
 
-/// Has the leader send its state, and notes durably that it is to take the place of this node's.
+/// Fetches the leader's state, and records durably that it will replace this node's.
 async fn fetch(core: &LogCore, leader: NodeId, term: Term) -> Result<(), LogError> {
     let entries = acknowledged_to(core, leader, term).await?;
     *core.repair.expected.lock() = ExpectedState::Entries(entries);

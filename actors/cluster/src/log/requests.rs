@@ -1,7 +1,7 @@
-//! The requests of the last entries, so that one which is handed over again does not happen again.
+//! Deduplication: the requests of the last entries, so that a retried request is not applied twice.
 //!
-//! Part of the replicated state: whether a request is a repetition must have the same answer on every node, also on one
-//! that has just been started, or got its state from a snapshot.
+//! Part of the replicated state: whether a request is a duplicate must have the same answer on every node,
+//! also on one that has just been started, or got its state from a snapshot.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -12,7 +12,7 @@ use super::command::{RequestId, WriteOutcome};
 /// Entries whose requests are remembered.
 pub(super) const REMEMBERED_ENTRIES: u64 = 4_096;
 
-/// How much is remembered of the tree and of the key of a conflict.
+/// How many characters of a conflict's tree and key are stored.
 const CONFLICT_LETTERS_MAX: usize = 20;
 
 /// The requests of one entry as they are kept in the store.
@@ -20,7 +20,7 @@ const CONFLICT_LETTERS_MAX: usize = 20;
 pub(super) struct RequestRecord {
     number: u64,
     applied: Vec<RequestId>,
-    /// Those that did not.
+    /// The requests that were not applied, with their outcomes.
     refused: Vec<(RequestId, WriteOutcome)>,
 }
 
@@ -30,24 +30,25 @@ pub(super) struct RecentRequests {
     entries: BTreeMap<u64, Vec<RequestId>>,
 }
 
-/// The key under which the requests of an entry are kept: that of the entry which is forgotten with it.
+/// The key of an entry's requests. Keys form a ring, so a record overwrites that of the entry which is
+/// forgotten.
 pub(super) fn record_key(number: u64) -> String {
     format!("{:04}", number % REMEMBERED_ENTRIES)
 }
 
 impl RecentRequests {
-    /// What became of a request that was in an earlier entry, as seen by entry `number`.
+    /// The outcome of a request in an earlier entry, if it is still remembered at entry `number`.
     pub(super) fn outcome(&self, id: RequestId, number: u64) -> Option<&WriteOutcome> {
         let (at, outcome) = self.outcomes.get(&id)?;
         is_remembered(*at, number).then_some(outcome)
     }
 
-    /// Whether a request made after entry `made_after` may be a repetition of one that entry `number` no longer knows.
+    /// Whether a request made after entry `made_after` may duplicate one that is forgotten at entry `number`.
     pub(super) fn is_too_old(made_after: u64, number: u64) -> bool {
         !is_remembered(made_after, number)
     }
 
-    /// Remembers what became of the requests of an entry; gives the record to keep, if there is anything to keep.
+    /// Remembers the outcomes of an entry's requests; returns the record to store, if any.
     pub(super) fn remember(
         &mut self,
         number: u64,
@@ -71,7 +72,7 @@ impl RecentRequests {
         Some(record)
     }
 
-    /// What the records say, as seen by entry `number`.
+    /// Loads the stored records that are still remembered at entry `number`.
     pub(super) fn load(records: impl Iterator<Item = RequestRecord>, number: u64) -> Self {
         let mut requests = Self::default();
         for record in records.filter(|record| is_remembered(record.number, number)) {
@@ -100,7 +101,7 @@ impl RecentRequests {
     }
 }
 
-/// Of a conflict the beginning of its key is enough: all requests of an entry must fit one record.
+/// Truncates the tree and key of a conflict, because all requests of an entry must fit into one record.
 fn shortened(outcome: WriteOutcome) -> WriteOutcome {
     let beginning = |text: String| match text.char_indices().nth(CONFLICT_LETTERS_MAX) {
         Some((end, _)) => text[..end].to_owned(),

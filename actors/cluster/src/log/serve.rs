@@ -22,12 +22,12 @@ use super::wire::{AppendAnswer, LeaderAnswer, LogRequest, VoteAnswer};
 use super::{repair, stand};
 use troupe_runtime::Deadline;
 
-/// The longest that another node may have this one wait.
+/// The upper limit of a timeout that another node requests.
 const TIMEOUT_MAX: Duration = Duration::from_secs(60);
 /// Between two attempts to confirm the last committed entry.
 const CONFIRM_AGAIN: Duration = Duration::from_millis(20);
 
-/// Answers a question of another node.
+/// Answers a request of another node.
 pub(super) async fn answer(core: &LogCore, from: NodeId, question: &[u8]) -> Result<Bytes, LogError> {
     let question: LogRequest = encoding::decode(question).map_err(|error| LogError::Misunderstood {
         from,
@@ -192,7 +192,7 @@ pub(super) async fn read_index(core: &LogCore, deadline: Deadline) -> LeaderAnsw
 /// The last committed entry, once a majority has confirmed that no other leader can have committed a later one (Raft dissertation,
 /// section 6.4).
 async fn confirmed_commit(core: &LogCore, deadline: Deadline) -> Option<u64> {
-    // Before a majority confirms: a leader that steps down meanwhile forgets it.
+    // Read before a majority confirms, because a leader that steps down meanwhile loses this value.
     let committed_before_start = core.committed_before_start();
     let raft = core.raft();
     let state = raft.with_raft_state(|state| (*state.vote_ref(), state.committed));
@@ -206,16 +206,17 @@ async fn confirmed_commit(core: &LogCore, deadline: Deadline) -> Option<u64> {
     is_own_vote.then(|| number(Some(&committed)).max(committed_before_start))
 }
 
-/// A majority has followed this node as leader.
+/// A majority has acknowledged this node as leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LeadershipConfirmation {
-    /// Which turn it is.
+    /// The leader's term.
     pub term: Term,
-    /// When it sent what the majority has followed: not before this was asked for.
+    /// When the leader sent the messages that the majority acknowledged: not before the confirmation was
+    /// requested.
     pub sent_at: Instant,
 }
 
-/// Makes this node, if it leads, send to the others now, unless it has stopped sending in order to hand over.
+/// Sends heartbeats now, if this node leads and is not transferring its leadership.
 pub(super) async fn speak(core: &LogCore) -> Result<(), LogError> {
     if core.hands_over.load(Ordering::SeqCst) {
         return Ok(());
@@ -225,7 +226,7 @@ pub(super) async fn speak(core: &LogCore) -> Result<(), LogError> {
     spoken.map_err(|error| core.fatal(error))
 }
 
-/// Returns once a majority has followed this node in a round that was sent after the call.
+/// Returns once a majority has acknowledged this node in a round that was sent after the call.
 ///
 /// Waits for the answers to the heartbeats that are sent anyway, so that many nodes which ask often cost no messages.
 pub(super) async fn confirm_leadership(

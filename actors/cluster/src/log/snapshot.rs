@@ -3,8 +3,9 @@
 //! A snapshot is only a way to send the state to a member that is far behind: the state itself is in the store. So one
 //! that is damaged or incomplete is deleted and created again. There is at most one, `cluster/log/snapshot`.
 //!
-//! Except while one is installed: as soon as openraft knows of it, the entries that it stands for may be gone from the log.
-//! So it is first kept durably, as `cluster/log/installing`, and what a kill has interrupted is done at the next start.
+//! The exception is a snapshot that is being installed: as soon as openraft knows of it, the entries that it
+//! covers may be purged from the log. So it is first stored durably, as `cluster/log/installing`, and an
+//! interrupted installation is completed at the next start.
 //!
 //! The file is an [image](super::image). It is compressed with gzip, because it repeats the whole store on the disk.
 //! Files from before format 4 are not compressed, and are read too.
@@ -41,7 +42,7 @@ pub struct SnapshotFile {
     pub(super) state_bytes: u64,
 }
 
-/// Why there is no snapshot.
+/// Why a snapshot cannot be read or written.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum SnapshotError {
     #[error(transparent)]
@@ -57,7 +58,8 @@ pub(super) enum SnapshotError {
 pub(super) struct Snapshots {
     folder: Arc<Path>,
     current: Arc<Mutex<Option<(SnapshotMeta, SnapshotFile)>>>,
-    /// Held while one is made current: two come at the same time when one is built while another is installed.
+    /// Held while a snapshot is made current, because a build and an installation can finish at the same
+    /// time.
     adopting: Arc<Mutex<()>>,
 }
 
@@ -99,7 +101,7 @@ impl Snapshots {
         Ok(snapshots)
     }
 
-    /// The snapshot there is.
+    /// The current snapshot, if any.
     pub(super) fn current(&self) -> Option<Snapshot> {
         let current = self.current.lock();
         let (meta, file) = current.as_ref()?;
@@ -160,8 +162,8 @@ impl Snapshots {
         })
     }
 
-    /// Puts a whole file in the place of the current snapshot, durably, unless that one is later. Gives the one that is
-    /// current then. Blocks.
+    /// Durably makes a complete file the current snapshot, unless the current one is later. Returns the
+    /// snapshot that is current then. Blocks.
     pub(super) fn adopt(&self, meta: SnapshotMeta, file: SnapshotFile) -> Result<Snapshot, SnapshotError> {
         let _turn = self.adopting.lock();
         let later = self
@@ -180,7 +182,7 @@ impl Snapshots {
         Ok(snapshot)
     }
 
-    /// Keeps a whole file durably until it is installed: it is [adopted](Self::adopt) then. Blocks.
+    /// Stores a complete file durably until it is installed and [adopted](Self::adopt). Blocks.
     pub(super) fn keep_to_install(&self, file: &SnapshotFile) -> Result<SnapshotFile, SnapshotError> {
         self.move_to(INSTALLING, file)
     }
@@ -199,7 +201,7 @@ impl Snapshots {
         found.ok()
     }
 
-    /// There is nothing to install any more.
+    /// Deletes the snapshot that waited for its installation.
     pub(super) fn forget_to_install(&self) {
         let path = self.folder.join(INSTALLING);
         if let Err(error) = files::remove(&path) {
@@ -215,7 +217,7 @@ impl Snapshots {
         }
     }
 
-    /// Gives a file a name, both durably.
+    /// Syncs a file and renames it durably.
     fn move_to(&self, name: &str, file: &SnapshotFile) -> Result<SnapshotFile, SnapshotError> {
         let path = self.folder.join(name);
         let moved = file.file.sync_all().and_then(|()| fs::rename(&file.path, &path));
@@ -303,13 +305,13 @@ impl SnapshotFile {
         at(&self.path, error)
     }
 
-    /// Removes the file, if it is still where it was begun.
+    /// Removes the file, unless it has been renamed.
     pub(super) fn discard(&self) {
         let _ = fs::remove_file(&self.path); // best effort: the rest is removed at the next start
     }
 }
 
-/// Reads a file from its beginning, wherever others are in it.
+/// Reads a file from its beginning, with an offset that is independent of other readers.
 struct PositionedReader {
     file: Arc<File>,
     offset: u64,

@@ -1,14 +1,15 @@
-//! Standing for election: never before this voter is free to vote, and then at once when the leader seems to be gone.
+//! When this voter starts an election: never before it may vote, and then at once if the leader seems to have
+//! failed.
 //!
-//! A voter that has heard of a leader grants no vote for `election_max_ms`, not even to itself: from this a new leader knows
-//! when the leases of its predecessors end. openraft follows this rule when another node asks for the vote, also after a
-//! restart. When this voter stands itself is decided here:
+//! A voter that has heard from a leader grants no vote for `election_max_ms`, not even to itself: from this a
+//! new leader knows when the leases of its predecessors expire. openraft follows this rule when another node
+//! requests the vote, also after a restart. This module decides when the voter itself becomes a candidate:
 //!
-//! - The link to the leader has ended: as soon as voters are free.
+//! - The link to the leader is lost: as soon as the voters may vote.
 //! - The link is open but silent: after the tolerated stall.
 //! - This node has stalled for longer than that, so that the others have closed their links: only after it has listened for a leader.
 //!
-//! The voters stand one after the other, so that they do not split the votes.
+//! The voters become candidates one after the other, to avoid split votes.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -19,13 +20,14 @@ use troupe_protocol::id::NodeId;
 use super::core::LogCore;
 use super::error::LogError;
 
-/// What clocks and messages may take beyond the time after which voters are free.
+/// A margin for clocks and messages, added to the time after which voters may vote.
 pub(super) const MARGIN: Duration = Duration::from_millis(30);
-/// How much later the next voter stands, should the one before have not been elected.
+/// The delay before the next voter starts an election, in case the previous one was not elected.
 const APART: Duration = Duration::from_millis(100);
-/// So many stand before openraft's own time is over.
+/// How many voters may start an election before openraft's own election timeout.
 const IN_HASTE_MAX: u32 = 3;
-/// A leader whose last words came after the end of its link is waited for again, so often.
+/// How often a voter tries to start an election after a lost link: a late message of the leader cancels an
+/// attempt.
 const LAST_WORDS_MAX: u32 = 2;
 /// How long a node listens after a long stall: longer than the others pause between attempts to connect.
 const LISTEN_FOR: Duration = Duration::from_secs(3);
@@ -38,7 +40,8 @@ pub(super) struct OwnStalls {
 }
 
 impl OwnStalls {
-    /// Whether this node listens for a leader. A longer gap between two looks is a stall.
+    /// Whether this node listens for a leader after a stall. A gap above `gap_max` between two calls is a
+    /// stall.
     fn is_listening(&mut self, gap_max: Duration, now: Instant) -> bool {
         if self.looked_at.replace(now).is_some_and(|at| at + gap_max < now) {
             self.listens_until = Some(now + LISTEN_FOR);
@@ -57,7 +60,8 @@ pub(super) async fn run(core: &LogCore) {
     tokio::join!(after_lost_links(core), after_silence(core));
 }
 
-/// Holds back openraft's own elections, which know neither the tolerated stall nor [signs of life](super::alive), until they are due.
+/// Disables openraft's own elections until one is due, because they know neither the stall tolerance nor [our
+/// heartbeats](super::alive).
 async fn after_silence(core: &LogCore) {
     let mut was_due = false;
     loop {
@@ -85,7 +89,8 @@ async fn after_silence(core: &LogCore) {
     }
 }
 
-/// From when this voter may stand unless it hears of a leader, and the leader for which it waits over an open link.
+/// From when this voter may start an election unless it hears from a leader, and the leader for which it
+/// waits over an open link.
 async fn due(core: &LogCore) -> (Option<Instant>, Option<NodeId>) {
     let free_at = core.network.votes.free_at().await;
     let Some((leader, _)) = core.leader_now().filter(|(leader, _)| *leader != core.own) else {
@@ -135,8 +140,8 @@ async fn after_lost_links(core: &LogCore) {
     }
 }
 
-/// Stands for election so long after this voter has become free to vote. Does not, and answers false, when a leader was
-/// heard meanwhile.
+/// Starts an election the time `after` later than this voter may vote. Returns false, without an election, if
+/// it has heard from a leader meanwhile.
 pub(super) async fn when_free(core: &LogCore, leader: NodeId, after: Duration) -> Result<bool, LogError> {
     let heard_before = core.reach.lock().heard_at();
     let silence = Duration::from_millis(core.settings.election_max_ms);
@@ -158,7 +163,7 @@ fn follows(core: &LogCore, leader: NodeId) -> bool {
     core.leader_now().is_some_and(|(known, _)| known == leader)
 }
 
-/// How many voters stand before this one; nothing when it need not stand in haste.
+/// How many voters start an election before this one; `None` if it is not among the first [`IN_HASTE_MAX`].
 fn rank_after(core: &LogCore, leader: NodeId) -> Option<u32> {
     let metrics = core.raft().metrics();
     let metrics = metrics.borrow();

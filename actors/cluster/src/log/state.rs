@@ -7,8 +7,9 @@
 //! Voters are spread over zones as evenly as the members allow; members without a zone count as one zone. An exchange for the
 //! spread lowers the sum of the squared numbers of voters per zone, so the exchanges end.
 //!
-//! The roles in the membership say who votes; here is decided how they change, and what brings the log's own
-//! configuration after them. Each decision is one step; after it was carried out, all is looked at again.
+//! The roles in the membership say which members vote. This module decides how the roles change, and how
+//! Raft's configuration follows them. Each decision is one step; after it is carried out, the next is decided
+//! on the new state.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,11 +26,11 @@ pub(super) struct LeaderView {
     pub(super) membership: Membership,
     /// The voters in the log's configuration; two groups during a change.
     pub(super) voters: Vec<BTreeSet<NodeId>>,
-    /// Everyone in the log's configuration.
+    /// All nodes in the log's configuration.
     pub(super) configured: BTreeSet<NodeId>,
     /// Members that have nearly all entries.
     pub(super) caught_up: BTreeSet<NodeId>,
-    /// Members that are down for so long that others take their place.
+    /// Members that have been down for long enough to be replaced.
     pub(super) long_down: BTreeSet<NodeId>,
     pub(super) voters_max: usize,
 }
@@ -38,13 +39,13 @@ pub(super) struct LeaderView {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum MembershipStep {
     Write(MemberCommand),
-    /// Have these get the entries.
+    /// Start replicating to these nodes.
     AddLearners(BTreeSet<NodeId>),
     /// Make exactly these nodes the voters.
     SetVoters(BTreeSet<NodeId>),
     /// Stop sending entries to these nodes.
     Drop(BTreeSet<NodeId>),
-    /// Hand over to this node: the leader has lost its vote.
+    /// Transfer the leadership to this node: the leader is no longer a voter.
     HandOver(NodeId),
 }
 
@@ -111,7 +112,7 @@ pub(super) fn next_step(now: &LeaderView) -> Option<MembershipStep> {
     next_role(now).map(MembershipStep::Write)
 }
 
-/// Whether these voters could go on at once: a majority of them is up and has the entries.
+/// Whether these voters could take over at once: a majority of them is up and has the entries.
 fn may_vote(now: &LeaderView, voters: &BTreeSet<NodeId>) -> bool {
     let is_ready = |id: &&NodeId| {
         let is_up = now.membership.members.get(*id).is_some_and(is_alive);
@@ -140,7 +141,8 @@ fn next_role(now: &LeaderView) -> Option<MemberCommand> {
     if voters.len() > wanted {
         return worst(membership, None, now.own).map(learner);
     }
-    // An even number of voters bears no more losses than the odd one below: so they come in pairs, except to an odd number.
+    // An even number of voters tolerates no more failures than the odd number below it. So voters are added
+    // in pairs, unless a single one makes their number odd.
     let missing = wanted.saturating_sub(voters.len());
     let can_complete = missing == 1 || candidates.len() >= 2 || voters.len().is_multiple_of(2);
     if missing > 0 {
@@ -185,7 +187,7 @@ fn better_spread(
     is_better.then_some((voter, learner))
 }
 
-/// Whether the spread over zones would at once take this role from the member again, which an operator's command gives it.
+/// Whether the spread over zones would at once revert the role that an operator's command gives the member.
 pub(super) fn would_be_undone(
     membership: &Membership,
     command: &MemberCommand,
@@ -226,8 +228,8 @@ fn best(membership: &Membership, learners: &[&Member], replaced: Option<NodeId>)
     learners.iter().min_by_key(rank).map(|member| member.id)
 }
 
-/// The voter that can best be done without, perhaps for a new one: one that is down, then one in the zone with the most voters.
-/// Among those, one that is about to go, then the latest that joined; the leader last.
+/// The best voter to demote, perhaps in favour of `promoted`: one that is down, then one in the zone with the
+/// most voters. Among those, a draining one, then the latest that joined; the leader last.
 fn worst(membership: &Membership, promoted: Option<NodeId>, leader: Option<NodeId>) -> Option<NodeId> {
     let rank = |member: &&Member| {
         let is_follower = Some(member.id) != leader;
@@ -274,7 +276,7 @@ fn is_alive(member: &Member) -> bool {
     member.state != MemberState::Down
 }
 
-/// How an operator's wish that a member votes is written.
+/// The command with which an operator promotes a member.
 pub(super) fn promotion(
     membership: &Membership,
     id: NodeId,
@@ -333,7 +335,7 @@ impl<T: Copy> DownSince<T> {
         }
     }
 
-    /// Those of which this holds since they are down.
+    /// The members that are down, and whose time of going down satisfies the predicate.
     pub(super) fn of_which(&self, holds: impl Fn(T) -> bool) -> BTreeSet<NodeId> {
         let longer = self.0.iter().filter(|(_, since)| holds(**since));
         longer.map(|(id, _)| *id).collect()

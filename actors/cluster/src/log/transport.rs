@@ -1,4 +1,4 @@
-//! How logs reach each other.
+//! The transport between the logs of different nodes.
 
 use std::time::Duration;
 
@@ -10,23 +10,25 @@ use troupe_protocol::id::NodeId;
 
 use troupe_runtime::Deadline;
 
-/// Why nothing was answered.
+/// Why a request failed.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum TransportError {
-    /// It was not handed over: there is no way to the node now, or too much is on its way already.
+    /// The request was not sent: there is no connection to the node, or its send window is full.
     #[error("{0}")]
     NotSent(String),
-    /// It was handed over, and nothing came back: the node may have acted on it.
+    /// The request was sent, but no response came: the node may have executed it.
     #[error("{0}")]
     NoAnswer(String),
-    /// The node answered that it cannot.
+    /// The node answered with an error.
     #[error("{0}")]
     Refused(String),
 }
 
-/// Asks the log of another node. Between nodes these are the links; in tests a network in memory with faults.
+/// Sends requests to the log of another node: over the links, or in tests over an in-memory network with
+/// faults.
 pub trait RaftTransport: Send + Sync + 'static {
-    /// Hands the request to [`LogHandle::answer`](super::LogHandle::answer) of the other node, and its answer back.
+    /// Delivers the request to [`LogHandle::answer`](super::LogHandle::answer) of the other node, and returns
+    /// its response.
     fn ask(
         &self,
         to: NodeId,
@@ -34,14 +36,15 @@ pub trait RaftTransport: Send + Sync + 'static {
         deadline: Deadline,
     ) -> BoxFuture<'static, Result<Bytes, TransportError>>;
 
-    /// Whether the way to a node has been open without interruption since then, so that the same process answers.
+    /// Whether the connection to a node has been open without interruption since then, so that the same
+    /// process answers.
     fn is_open_since(&self, to: NodeId, then: Instant) -> bool {
         let _ = to;
         then.elapsed() < UNKNOWN_WAY_TRUSTED_FOR
     }
 }
 
-/// How long a transport that does not know better takes a way for uninterrupted.
+/// For how long a transport that does not track connections assumes that one has stayed open.
 const UNKNOWN_WAY_TRUSTED_FOR: Duration = Duration::from_secs(1);
 
 /// Reaches no node: for a cluster of one.

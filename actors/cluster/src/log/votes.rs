@@ -1,11 +1,12 @@
-//! This node's voice in the log: given to a candidate, or to a leader that it confirms; never to both at a time.
+//! This node's vote: it backs either a candidate or a leader that it confirms, never both at a time.
 //!
-//! A new leader must know that no round of its predecessor began less than `election_max_ms` before its election. A majority
-//! confirms each round, and a majority grants each election, so at least one voter does both. openraft keeps that voter from
-//! granting its vote while it has heard of a leader recently. Confirmations that are sent without asking openraft
-//! ([`super::alive`]) must promise the same: a node that may have granted a later vote sends none, and a node that has sent
-//! one neither grants nor requests a vote for that long. Votes are ordered by term, and within a term by node: openraft
-//! grants one even to another candidate of the same term, if that node comes later.
+//! A new leader must know that no round of its predecessor began less than `election_max_ms` before its
+//! election. A majority confirms each round, and a majority grants each election, so at least one voter does
+//! both. openraft keeps that voter from granting its vote while it has heard from a leader recently.
+//! Confirmations that are sent without asking openraft ([`super::alive`]) must promise the same: a node that
+//! may have granted a later vote sends none, and a node that has sent one neither grants nor requests a vote
+//! for that long. Votes are ordered by term, and within a term by node: openraft grants one even to another
+//! candidate of the same term, if that node has a higher ID.
 
 use std::time::Duration;
 
@@ -34,7 +35,7 @@ pub(super) struct VoteTracker {
 
 #[derive(Debug)]
 struct VoteState {
-    /// When this node last said that it follows a leader.
+    /// When this node last confirmed a leader.
     followed_at: Option<Instant>,
     /// The latest candidate that may have the vote of this node.
     voted: Option<Candidate>,
@@ -48,7 +49,7 @@ pub(super) struct PendingVote<'a> {
 }
 
 impl VoteTracker {
-    /// Of a node that voted last for this one, as its disk says.
+    /// `voted` is the candidate of the node's stored vote.
     pub(super) fn new(silence: Duration, voted: Option<Candidate>) -> Self {
         Self {
             silence,
@@ -59,7 +60,7 @@ impl VoteTracker {
         }
     }
 
-    /// Gives the voice to this leader, unless it may have been given to a later candidate.
+    /// Confirms this leader, unless this node may have voted for a later candidate. Returns whether it did.
     pub(super) fn follow(&self, leader: Candidate) -> bool {
         let Ok(mut given) = self.given.try_lock() else {
             return false;
@@ -86,7 +87,7 @@ impl VoteTracker {
         }
     }
 
-    /// Waits until this node is free to vote, and gives its voice to itself as this candidate.
+    /// Waits until this node may vote, and votes for itself as this candidate.
     pub(super) async fn stand(&self, own: Candidate) {
         loop {
             let mut ballot = self.ballot().await;
@@ -101,7 +102,7 @@ impl VoteTracker {
         }
     }
 
-    /// Does this now, unless this node, which leads so, may have voted for a later candidate.
+    /// Runs `then`, unless this node, the leader `own`, may have voted for a later candidate.
     pub(super) fn unless_voted(&self, own: Candidate, then: impl FnOnce()) {
         if let Ok(given) = self.given.try_lock()
             && given.voted <= Some(own)
@@ -129,7 +130,7 @@ impl PendingVote<'_> {
         self.given.voted = self.given.voted.max(Some(candidate));
     }
 
-    /// openraft has not given it.
+    /// Reverts the noted vote, because openraft did not grant it.
     pub(super) fn take_back(mut self) {
         self.given.voted = self.voted_before;
     }
@@ -144,7 +145,7 @@ mod tests {
         (Term(term), NodeId::from_ulid(ulid::Ulid(1)))
     }
 
-    /// A node that comes later.
+    /// A node with a higher ID.
     fn second(term: u64) -> Candidate {
         (Term(term), NodeId::from_ulid(ulid::Ulid(2)))
     }

@@ -1,7 +1,7 @@
-//! What logs say to each other.
+//! The messages between the logs of different nodes.
 //!
-//! Heartbeats go to every member several times a second, so they are kept small: in what a leader sends, its own id, which
-//! the receiver knows from the link, stands as one byte. New kinds of questions are added at the end.
+//! Heartbeats go to every member several times a second, so they are kept small: the leader's own ID, which
+//! the receiver knows from the link, is encoded as one byte. New kinds of requests are added at the end.
 
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
 use openraft::{CommittedLeaderId, LeaderId};
@@ -14,7 +14,7 @@ use super::raft::{LogId, RaftEntry, RaftNode, SnapshotMeta, Types, Vote};
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum LogRequest {
-    /// The leader's entries, or none: it lives.
+    /// Raft's `AppendEntries`; without entries, a heartbeat.
     Append(AppendRequest),
     Vote(VoteRequest<RaftNode>),
     /// A part of a snapshot's file.
@@ -30,24 +30,25 @@ pub(super) enum LogRequest {
     Propose {
         /// They share an entry if they can.
         requests: Vec<WriteRequest>,
-        /// How long the other side waits for the answer.
+        /// How long the sender waits for the answer.
         within_ms: u64,
     },
-    /// Up to which entry one must have applied, to see everything that was acknowledged before.
+    /// Asks for the entry that a node must have applied to see all writes that were acknowledged before.
     ReadIndex {
-        /// How long the other side waits for the answer.
+        /// How long the sender waits for the answer.
         within_ms: u64,
     },
-    /// The leader wants to hand over. The answer is empty.
+    /// Leadership transfer: the leader asks the receiver to start an election. The answer is empty.
     StandForElection,
-    /// The leader asks whether it is still followed. Followers answer with nothing.
+    /// A heartbeat that does not wait for the disk: the leader asks whether it is still followed. A
+    /// follower's answer is empty.
     Follow {
         term: u64,
     },
     /// A follower's digest, to be compared with the leader's. From cluster format 2 on.
     Compare(LogDigest),
-    /// A member whose state differs from the leader's asks for that. Answered with nothing, once all was sent. From cluster
-    /// format 2 on.
+    /// A member whose state has diverged requests the leader's state. The answer is empty, and comes once the
+    /// whole state was sent. From cluster format 2 on.
     SendState {
         /// How many entries the state must have at least.
         entries: u64,
@@ -64,11 +65,11 @@ pub(super) struct AppendRequest {
     entries: Vec<RaftEntry>,
 }
 
-/// An entry's id, as its leader writes it.
+/// An entry's log ID, in the short form that the leader sends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 struct ShortLogId {
     term: u64,
-    /// Who led; nothing for the leader that sends this.
+    /// The entry's leader; `None` if that is the sender.
     leader: Option<RaftNode>,
     index: u64,
 }
@@ -96,7 +97,7 @@ pub(super) struct VoteAnswer(pub(super) VoteResponse<RaftNode>);
 /// Answers to [`LogRequest::SnapshotPart`] and [`LogRequest::SnapshotEnd`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum SnapshotAnswer {
-    /// Taken, or the whole is installed.
+    /// The part was accepted, or the whole snapshot is installed.
     Taken { vote: Vote },
     /// The parts do not fit together, or the file is damaged: begin again.
     Restart { reason: String },
@@ -105,7 +106,7 @@ pub(super) enum SnapshotAnswer {
 /// Answers to [`LogRequest::Propose`] and [`LogRequest::ReadIndex`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum LeaderAnswer {
-    /// What became of the requests, in their order, and the number of the entry that each was in.
+    /// The outcomes of the requests, in their order, each with the number of its entry.
     Done(Vec<(u64, WriteOutcome)>),
     /// The number of the entry.
     ReadIndex(u64),
@@ -114,21 +115,21 @@ pub(super) enum LeaderAnswer {
         /// The leader, if known.
         leader: Option<NodeId>,
     },
-    /// Nothing was done: this node leads, but hears of no majority.
+    /// Nothing was done: this node leads, but cannot reach a majority.
     NoQuorum {
         /// The reason.
         reason: String,
     },
-    /// Nothing was done: too much waits already.
+    /// Nothing was done: the queue is full.
     Overloaded { waiting: u64 },
-    /// It may have happened, or may still happen.
+    /// The request may have been applied, or may still be.
     Unknown { reason: String },
     /// Nothing was done: this node's log has stopped.
     Stopped { reason: String },
 }
 
 impl AppendRequest {
-    /// What openraft wants sent. `leader` is this node.
+    /// Converts openraft's request for sending. `leader` is this node.
     pub(super) fn pack(request: AppendEntriesRequest<Types>, leader: NodeId) -> Self {
         let short = |log_id: LogId| ShortLogId::pack(log_id, leader);
         Self {
@@ -139,7 +140,7 @@ impl AppendRequest {
         }
     }
 
-    /// What openraft wants to receive. `leader` is who sent it.
+    /// Converts a received request for openraft. `leader` is the sender.
     pub(super) fn unpack(self, leader: NodeId) -> AppendEntriesRequest<Types> {
         let long = |log_id: ShortLogId| log_id.unpack(leader);
         AppendEntriesRequest {
@@ -150,7 +151,7 @@ impl AppendRequest {
         }
     }
 
-    /// The part that is the same in all heartbeats without news.
+    /// The content of a request without entries, by which a repeated heartbeat is recognised.
     pub(super) fn heartbeat(&self) -> Option<Heartbeat> {
         self.entries
             .is_empty()

@@ -1,20 +1,22 @@
-//! When this node last had to do with each leader, so that a new leader can learn when its predecessors fell silent. Pure.
+//! This node's last contact with each leader, so that a new leader can learn when its predecessors fell
+//! silent. Pure.
 
 use tokio::time::Instant;
 use troupe_protocol::id::NodeId;
 
 use super::command::Term;
 
-/// The last words of leaders: those that arrived here, and this node's own while it led.
+/// The times of the last contact with leaders: the arrival of their messages, and this node's own time as
+/// leader.
 #[derive(Debug)]
 pub(crate) struct LeaderWords {
     latest: Option<((Term, NodeId), Instant)>,
-    /// The last word of any leader but the latest.
+    /// The last contact with any leader but the latest.
     others_at: Instant,
 }
 
 impl LeaderWords {
-    /// The process before this one may have followed a leader until now.
+    /// Starts at `now`, because the previous process may have followed a leader until now.
     pub fn new(now: Instant) -> Self {
         Self {
             latest: None,
@@ -22,14 +24,15 @@ impl LeaderWords {
         }
     }
 
-    /// To be called before the word is answered, so that no confirmation is missing here.
+    /// Records a contact. Call it before the leader's message is answered, so that no confirmation is missing
+    /// here.
     pub fn note(&mut self, leader: (Term, NodeId), now: Instant) {
         self.others_at = self.last_except(leader);
         let earlier = self.latest.map_or(now, |(_, at)| at);
         self.latest = Some((leader, now.max(earlier)));
     }
 
-    /// No word of another leader than this one was later.
+    /// An upper bound for the last contact with any leader other than this one.
     pub fn last_except(&self, leader: (Term, NodeId)) -> Instant {
         match self.latest {
             Some((latest, at)) if latest != leader => at.max(self.others_at),

@@ -1,4 +1,4 @@
-//! The actor that judges, while this node leads.
+//! The failure detector's actor, which marks members down or up while this node leads.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -19,10 +19,10 @@ use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, TimerHandl
 
 /// How often the leader checks for silent members.
 const TICK: Duration = Duration::from_millis(100);
-/// How long a judgement may take to be written.
+/// The timeout for writing a member's new state to the log.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Cached state: a new leader begins by listening.
+/// Cached state: a new leader starts without any history of heartbeats.
 pub(crate) struct MembershipActor {
     own: MembershipHandle,
     node_id: NodeId,

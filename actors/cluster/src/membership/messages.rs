@@ -10,7 +10,7 @@ use troupe_runtime::{Mailbox, System};
 #[derive(Debug, strum::IntoStaticStr)]
 pub(crate) enum MembershipMessage {
     Tick,
-    /// Another node leads, or none.
+    /// The leader has changed, or is unknown.
     LeaderChanged(Option<(NodeId, Term)>),
     /// A member asked for its lease.
     Heard {
@@ -19,9 +19,9 @@ pub(crate) enum MembershipMessage {
     },
     /// The link to a member has ended.
     LinkEnded(NodeId),
-    /// A member said that it stops.
+    /// A member has announced that it stops.
     Left(NodeId),
-    /// A judgement was written to the log, or could not be.
+    /// A member's new state was written to the log, or the write failed.
     Judged {
         node: NodeId,
         state: MemberState,
@@ -31,7 +31,7 @@ pub(crate) enum MembershipMessage {
 
 const MAILBOX_MESSAGES_MAX: u32 = 4_096;
 
-/// Reaches the membership's actor.
+/// The handle of the membership's actor.
 #[derive(Debug, Clone)]
 pub(crate) struct MembershipHandle {
     pub(super) mailbox: Mailbox<MembershipMessage>,
@@ -44,17 +44,17 @@ impl MembershipHandle {
         }
     }
 
-    /// A member asked for its lease, of which it has one or none.
+    /// Records a heartbeat: a member has sent a lease renewal, which says whether it holds a lease.
     pub fn heard(&self, node: NodeId, has_lease: bool) {
         self.tell(MembershipMessage::Heard { node, has_lease });
     }
 
-    /// A member said that it stops.
+    /// A member has announced that it stops.
     pub fn left(&self, node: NodeId) {
         self.tell(MembershipMessage::Left(node));
     }
 
-    /// A refusal is on record as a dead letter; the next sign of life makes up for it.
+    /// A rejected message becomes a dead letter; the next heartbeat makes up for it.
     pub(super) fn tell(&self, message: MembershipMessage) {
         let _ = self.mailbox.tell(message);
     }

@@ -9,29 +9,30 @@ use troupe_protocol::id::NodeId;
 
 use super::DetectionTiming;
 
-/// How long a member's earlier ends count against it.
+/// How long a member's earlier failures count for flap damping.
 const ENDS_COUNT_FOR: Duration = Duration::from_secs(60);
-/// A tick that comes so much later than the last one: this process stood still itself, and silence proves nothing.
+/// A longer gap between two ticks means that this process itself stalled, so the members' silence proves
+/// nothing.
 const STOOD_STILL: Duration = Duration::from_millis(500);
 
 /// The record of a member.
 #[derive(Debug, Clone, Copy)]
 struct LastContact {
-    /// Its start, as the log knows it.
+    /// Its generation in the log.
     generation: Option<Generation>,
     last: Instant,
-    /// Since when it has been heard without a pause.
+    /// Since when its heartbeats have been uninterrupted.
     well_since: Option<Instant>,
-    /// Since when it has asked without ever having a lease.
+    /// Since when it has sent renewals without holding a lease.
     deaf_since: Option<Instant>,
     link_ended: bool,
     left: bool,
-    /// When it last went down, and how often within a while.
+    /// How often it went down recently; `ended_at` is the last time.
     ends: u32,
     ended_at: Option<Instant>,
 }
 
-/// What the leader has heard since it leads.
+/// The heartbeats that the leader has received in its term.
 #[derive(Debug)]
 pub(super) struct MemberContacts {
     timing: DetectionTiming,
@@ -85,8 +86,8 @@ impl MemberContacts {
         heard.left = false;
     }
 
-    /// A member to which there was no link when the turn began. The election took longer than any silence that is borne, so
-    /// little more is waited for.
+    /// Notes a member that had no link when the term began. The election has already taken longer than the
+    /// detector's timeout, so only a short wait remains.
     pub fn is_missing(&mut self, node: NodeId, now: Instant) {
         let silent_after = self.timing.silent_after_link_end;
         let heard = self.of(node);
@@ -99,12 +100,12 @@ impl MemberContacts {
         self.of(node).link_ended = true;
     }
 
-    /// A member said that it stops.
+    /// A member has announced that it stops.
     pub fn left(&mut self, node: NodeId) {
         self.of(node).left = true;
     }
 
-    /// Whose state is to be changed now, and to what.
+    /// The members whose state must change now, each with its new state.
     pub fn judge(&mut self, membership: &Membership, now: Instant) -> Vec<(NodeId, MemberState)> {
         let stood_still = now.saturating_duration_since(self.last_tick);
         self.last_tick = now;
@@ -131,7 +132,7 @@ impl MemberContacts {
         judgements
     }
 
-    /// After the restart of a member, earlier signs of life no longer count.
+    /// A member's restart resets its timeout, and clears the signs of its earlier failure.
     fn note_start(&mut self, node: NodeId, generation: Generation, now: Instant) {
         let heard = self.of(node);
         if heard.generation.is_some_and(|known| known != generation) {
@@ -142,7 +143,7 @@ impl MemberContacts {
         heard.generation = Some(generation);
     }
 
-    /// A judgement was written.
+    /// A member's new state was written to the log.
     pub fn judged(&mut self, node: NodeId, state: MemberState, now: Instant) {
         let heard = self.of(node);
         if state == MemberState::Down {
@@ -238,7 +239,8 @@ mod tests {
             self.start + Duration::from_millis(self.now_ms)
         }
 
-        /// Lets time pass; node 2 is heard at each multiple of `heard_every_ms`. Gives the first judgement and when.
+        /// Lets time pass; node 2 is heard at each multiple of `heard_every_ms`. Returns the first change of
+        /// state and its time.
         fn run(
             &mut self,
             ms: u64,

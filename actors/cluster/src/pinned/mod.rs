@@ -1,8 +1,8 @@
-//! The structure of all that nodes send to each other and write to the log, as the releases have it.
+//! Compatibility tests for the structure of all messages between nodes and all entries of the log.
 //!
-//! These bytes are decoded by position, and a rolling upgrade runs two releases side by side: a field that is added,
-//! removed or moved makes the one unreadable to the other. So each module that declares such types holds them to a file in
-//! this folder:
+//! These bytes are decoded by position, and a rolling upgrade runs two releases side by side: a field that is
+//! added, removed or moved makes one release's data unreadable to the other. So each module that declares
+//! such types compares them with a file in this folder:
 //!
 //! ```ignore
 //! Pinned::new("upstream").with::<Question>("question").with::<Answered>("answer").check();
@@ -24,7 +24,7 @@ const ADVICE: &str = "Nodes of two releases run side by side and decode these by
     Leave existing fields and variants as they are. Add a variant at the end of an enum, and send or write it only after \
     `membership.format().require(…)` with the ClusterFormat of this release";
 
-/// Types of one module, held to the file of that name.
+/// The types of one module, which are compared with the file of that name.
 pub struct Pinned {
     name: &'static str,
     examples: Vec<String>,
@@ -93,7 +93,8 @@ impl Pinned {
     }
 }
 
-/// What of `before` is not the same any more. An enum may have more variants than before.
+/// Collects the incompatible differences between `before` and `now`. An enum may have more variants than
+/// before.
 fn compare(path: &str, before: &Value, now: &Value, broken: &mut Vec<String>) {
     let (Value::Object(fields), Value::Object(fields_now)) = (before, now) else {
         if before != now {

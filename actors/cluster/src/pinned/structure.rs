@@ -105,7 +105,7 @@ fn with_prefix(prefix: &str, inner: Value) -> Value {
     }
 }
 
-/// What the runs have in common.
+/// The state that all runs share.
 struct Run<'a> {
     examples: &'a [String],
     /// Which example each text has, by its path.
@@ -200,7 +200,7 @@ impl<'de> de::Deserializer<'de> for Tracer<'_, '_> {
         self.deserialize_unit(visitor)
     }
 
-    /// Takes no more bytes than what is in it.
+    /// A newtype is encoded as its content.
     fn deserialize_newtype_struct<V: Visitor<'de>>(
         self,
         _: &'static str,

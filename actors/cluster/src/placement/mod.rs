@@ -1,4 +1,4 @@
-//! Placement: tells the hosts of placed actors when the addresses change that this node may act for.
+//! Placement: notifies the hosts of placed actors when the addresses change whose actors this node may run.
 //!
 //! Each replica of a server is a placed actor of its own. The only member of a cluster keeps its lease through a stall, because no other
 //! node can take over.

@@ -1,8 +1,8 @@
 //! Read your own writes at every node: a change is answered once all nodes show it.
 //!
 //! Behind a load balancer the next request may reach another node. The edge therefore answers a change only
-//! when the other members have applied the log as far as this node, and their views show it. A new key works
-//! everywhere, and a revoked one nowhere.
+//! when the other members have applied the log as far as this node, and their views show it. So a new key
+//! works on every node, and a revoked key on none.
 //!
 //! The change pays for that, with one round trip, and reads pay nothing. In particular, a request with an
 //! unknown key is refused at once, without asking other nodes.
@@ -38,7 +38,7 @@ use crate::rpc;
 /// Longest wait for a node that does not answer. It is declared down soon after, and then no longer asked.
 const PROPAGATION_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// The log as the store writes to it. Holds the cluster weakly, as that holds the store.
+/// The log as the store writes to it. The cluster holds the store, so this reference to it is weak.
 pub(super) struct ClusterLogWriter {
     pub log: LogHandle,
     pub shared: Weak<ClusterContext>,
@@ -98,7 +98,8 @@ impl ClusterHandle {
                 .collect();
             return;
         }
-        // Handlers wait for the views that their responses use, so this node is not named if another is late.
+        // Handlers wait for the views that their responses use, so this node is not reported as unconfirmed
+        // if another view is late.
         let here = timeout(limit, self.shared.show_applied(log));
         notes.unconfirmed = tokio::join!(self.confirm_at_others(&notes.unconfirmed), here).0;
     }

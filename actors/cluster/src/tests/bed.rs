@@ -1,4 +1,4 @@
-//! Nodes with hosts for placed actors, and a record of which node acted for which address and when.
+//! Nodes with hosts for placed actors, and a record of which node served which address and when.
 
 mod host;
 
@@ -61,7 +61,7 @@ impl Node {
     }
 }
 
-/// Opens a store as soon as its former owner, which ends in tasks of its own, has let go of the folder.
+/// Opens a store as soon as the tasks of its former owner have released the folder.
 async fn open_store(folder: PathBuf) -> Store {
     let began = Instant::now();
     loop {
@@ -167,7 +167,7 @@ impl Bed {
         if let Some(log) = node.cluster.log() {
             log.shut_down().await;
         }
-        // A process ends; here what refers to itself in circles must let go of the folder.
+        // A real node's process would exit. Here, reference cycles must be broken to release the folder.
         node.store.take().unwrap().end_replication();
         for service in [Service::Log, Service::Lease, Service::Entity, Service::Observe] {
             node.links.serve(service, Arc::new(StoppedNode));
@@ -231,7 +231,7 @@ impl Bed {
         text
     }
 
-    /// Waits until a node acts for each address.
+    /// Waits until a node serves each address.
     pub async fn settle_in(&self) {
         for key in 0..KEYS {
             self.ask(0, key, soon()).await.unwrap();
@@ -280,7 +280,7 @@ impl Bed {
         self.node(number).links.connect_to(peers.collect());
     }
 
-    /// Asks for everything at every node, all the time.
+    /// Sends requests for all addresses from every node, continuously.
     pub fn load(&self) -> Load {
         let load = Load {
             tasks: JoinSet::new(),
@@ -324,7 +324,7 @@ impl Load {
         self.failed.load(Ordering::Relaxed)
     }
 
-    /// Waits until so many more questions are answered.
+    /// Waits until this many more requests are answered.
     pub async fn await_answers(&self, more: u64) {
         let answered = || self.answered.load(Ordering::Relaxed);
         let wanted = answered() + more;

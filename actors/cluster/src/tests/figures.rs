@@ -32,7 +32,7 @@ fn whereabouts_cost() {
     }
 }
 
-/// How often the loss of the leader takes the lease of a node that lives, and how soon another leads:
+/// How often the loss of the leader costs a healthy node its lease, and how soon another leads:
 /// `cargo test … lost_leaders -- --ignored --nocapture`.
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 #[ignore = "a measurement"]

@@ -167,7 +167,7 @@ async fn a_new_member_takes_its_share_and_a_drained_member_gives_all_away() {
         bed.node(0).cluster.membership().members[&drained].state,
         MemberState::Draining
     );
-    // It still takes questions for all.
+    // The drained node still forwards requests for all addresses.
     for key in 0..KEYS {
         assert_ne!(bed.ask(1, key, soon()).await.unwrap(), drained);
     }
@@ -184,7 +184,7 @@ async fn a_new_member_takes_its_share_and_a_drained_member_gives_all_away() {
         failures, 0,
         "questions failed while addresses moved between living members"
     );
-    // The node may still work on actors that it has given away.
+    // The node may still work on actors that it has handed over.
     bed.account.linger(Duration::from_millis(500));
     let began = Instant::now();
     bed.node(2)
@@ -218,7 +218,7 @@ async fn a_join_string_works_once_and_names_are_unique() {
     bed.end().await;
 }
 
-/// The answer may be lost, or the newcomer not become a member, after its string was taken.
+/// After a join string was used, the response may be lost, or the new node may fail to become a member.
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn a_join_string_can_be_reused_only_by_its_node_and_only_until_its_removal() {
     let mut bed = Bed::default();

@@ -1,4 +1,4 @@
-//! The turn of this node as leader, in which it grants leases.
+//! This node's term as leader, in which it grants leases.
 
 use std::sync::Arc;
 
@@ -31,7 +31,7 @@ impl LeaseActor {
         }
     }
 
-    /// Begins the turn as leader once everything is applied that was committed before it.
+    /// Starts granting leases once all entries that were committed before this term are applied.
     pub(super) fn catch_up(&self, term: Term, elected_at: Instant, ctx: &Context<Self>) {
         let log = self.parts.log.clone();
         let own = self.own.clone();
@@ -69,7 +69,8 @@ impl LeaseActor {
         self.ask_voters(term, ctx);
     }
 
-    /// Without an answer, the turn only waits longer for the leases of its predecessors.
+    /// Asks the voters when they last heard from an earlier leader. Without their answers, this leader only
+    /// waits longer for its predecessors' leases to expire.
     fn ask_voters(&self, term: Term, ctx: &Context<Self>) {
         let cluster = ClusterHandle::from(Arc::clone(&self.parts.shared));
         let log = self.parts.log.clone();

@@ -1,4 +1,4 @@
-//! Questions to the peer, from the request to its answer.
+//! Requests to the peer, from sending to the response.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -16,8 +16,8 @@ use crate::link::stream::StreamItem;
 use crate::link::waiting::ResponseWaiter;
 use troupe_runtime::{Deadline, trace};
 
-/// Questions with a later deadline are subscriptions: the peer's silence is noticed at leisure. Calls whose clients are
-/// asked in between have an hour.
+/// Requests with a later deadline are subscriptions, which do not trigger fast failure detection. Calls that
+/// wait for input from their clients have a deadline of an hour.
 const CALL_TIMEOUT_MAX: Duration = Duration::from_secs(2 * 3_600);
 
 impl PeerConnection {
@@ -64,7 +64,8 @@ impl PeerConnection {
             connection: Arc::clone(self),
             number: self.waiting.add(asker),
         };
-        // Looked at after the insertion: the end takes either this entry or none.
+        // Checked after the insertion, so that no request waits for ever on a connection that ends
+        // concurrently.
         if self.has_ended() {
             return Err(LinkError::Unreachable { node: self.peer() });
         }
@@ -95,7 +96,7 @@ impl PeerConnection {
     }
 }
 
-/// A question under way. Dropped before its answer came, it tells the peer not to bother.
+/// A request in flight. Dropping it before its response cancels it at the peer.
 pub(in crate::link) struct PendingRequest {
     connection: Arc<PeerConnection>,
     number: u64,
@@ -106,7 +107,7 @@ impl PendingRequest {
         &self.connection
     }
 
-    /// The reader has consumed this number of bytes of parts: as many may follow.
+    /// Returns credit to the sender: the reader has consumed this number of bytes of parts.
     pub(in crate::link) fn consumed(&self, bytes: usize) {
         self.connection.send_control(&Frame::Credit {
             number: self.number,

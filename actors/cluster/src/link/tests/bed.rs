@@ -30,7 +30,7 @@ pub fn unhurried() -> LinkSettings {
     crate::timing::unhurried().link
 }
 
-/// No silence ends such a link.
+/// Settings with which silence never closes a link.
 pub fn patient() -> LinkSettings {
     LinkSettings {
         silence_ms_max: 3_600_000,
@@ -222,7 +222,7 @@ impl Node {
         eventually(PATIENCE, is_down).await.unwrap();
     }
 
-    /// Waits until the link's last error says something.
+    /// Waits until the link's last error contains this text.
     pub async fn complains(&self, number: u128, says: &str) {
         let complains = || self.error_of(number).is_some_and(|error| error.contains(says));
         if eventually(PATIENCE, complains).await.is_err() {
@@ -269,7 +269,7 @@ impl Node {
     }
 }
 
-/// A wire to an address that can be held still: connections stay open, nothing goes through.
+/// A TCP proxy that can be paused: connections stay open, but no data passes.
 pub struct Wire {
     pub address: String,
     flows: watch::Sender<bool>,

@@ -109,7 +109,7 @@ async fn a_restarted_node_replaces_its_former_link_that_still_seems_open() {
     let restarted = bed.start(1, 2, "127.0.0.1:0", unhurried()).await;
     restarted.knows(&[(2, &two.address)]);
     restarted.is_linked_to(2).await;
-    // The former link was ended before the new one was welcomed, so this is the new one.
+    // The former link was ended before the new one was accepted, so this is the new one.
     two.is_linked_to(1).await;
     assert_eq!(two.ask(1, "hello").await.unwrap(), "hello");
     assert!(restarted.seen.begun.load(Ordering::SeqCst) >= 1);

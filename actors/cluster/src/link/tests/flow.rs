@@ -1,4 +1,4 @@
-//! How much may be under way, and what goes first.
+//! Flow control, and the order of small and large frames.
 
 use std::time::Duration;
 

@@ -8,7 +8,7 @@ use super::bed::{Bed, id};
 use crate::identity::{PortProtocol, server_name};
 use troupe_runtime::testkit::PATIENCE;
 
-/// Whether the other side closes before it says anything.
+/// Whether the other side closes the connection without accepting a link.
 async fn gets_nothing(mut stream: impl AsyncReadExt + Unpin) -> bool {
     let mut answer = Vec::new();
     let reading = stream.read_to_end(&mut answer);
@@ -30,7 +30,7 @@ async fn silent_connections_delay_no_other_connection() {
     one.knows(&[(2, &two.address)]);
     one.is_linked_to(2).await;
     assert_eq!(one.ask(2, "hello").await.unwrap(), "hello");
-    // The last ones are within the bound: they end when their time is over.
+    // The last connections are within the limit, so they end at the handshake's timeout.
     assert!(gets_nothing(silent.pop().unwrap()).await);
 }
 
@@ -61,7 +61,7 @@ async fn a_member_of_another_cluster_is_refused() {
     stranger.complains(2, "certificate").await;
     assert!(!stranger.links.is_up(id(2)) && !two.links.is_up(id(1)));
 
-    // One that accepts any certificate still has none that is accepted.
+    // A client that accepts any certificate is still refused, because it has none itself.
     let tcp = TcpStream::connect(&two.address).await.unwrap();
     let trusting = trusting_client(PortProtocol::Link);
     let connected = TlsConnector::from(trusting)
@@ -106,7 +106,7 @@ async fn http_and_links_need_a_certificate_and_enrolment_a_desk() {
     assert!(two.http.try_recv().is_err());
 }
 
-/// A client without a certificate, which trusts everybody.
+/// A client without a certificate, which accepts any server's certificate.
 fn trusting_client(protocol: PortProtocol) -> std::sync::Arc<rustls::ClientConfig> {
     use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
     use rustls::pki_types::{CertificateDer, ServerName, UnixTime};

@@ -1,4 +1,4 @@
-//! What links are for.
+//! Requests, one-way messages, streams and joins over links.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -249,7 +249,7 @@ async fn nodes_open_http_streams_to_each_other() {
     ));
 }
 
-/// Takes the token it knows, after a while.
+/// Accepts one token, after a delay.
 struct Desk {
     token: TokenHash,
     /// Passed when the decision begins, and again before it ends.

@@ -1,4 +1,4 @@
-//! What one entry does to the state.
+//! Applies entries to the state.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use crate::log::requests::{RecentRequests, record_key};
 /// What the entries of one batch may change, in bytes. The store takes batches of up to 2 MiB at once, and the state machine adds
 /// records of its own. A single entry writes less, but may replace or remove more: then the store applies it in steps.
 const BATCH_BYTES_MAX: usize = 1024 * 1024;
-/// More than the record of a placement has.
+/// An upper bound for the size of a placement's record.
 const PLACEMENT_BYTES: usize = 8 * 1024;
 
 impl MachineState {
@@ -141,7 +141,7 @@ impl MachineState {
     }
 }
 
-/// How much an entry changes, about.
+/// The approximate size of an entry's changes, in bytes.
 fn bytes_of(entry: &RaftEntry) -> usize {
     let EntryPayload::Normal(entry) = &entry.payload else {
         return 0;

@@ -74,14 +74,15 @@ impl RaftStateMachine<Types> for StateMachine {
         if last >= self.shared.lock().installed {
             return Ok(current);
         }
-        // The installed one could not be kept, and openraft stops the log of a leader that has none to send.
+        // The installed snapshot could not be stored, and openraft stops the log of a leader that has none to
+        // send.
         let built = self.get_snapshot_builder().await.build_snapshot().await;
         built.map(Some)
     }
 }
 
-/// Makes a snapshot of the state as it was when this was made, while entries go on being applied; of the state as it is
-/// later when so much was changed meanwhile that the former is no longer to be had.
+/// Builds a snapshot of the state as of this builder's creation, while further entries are applied. If so
+/// much changes meanwhile that this state is no longer available, it uses a later state.
 pub(in crate::log) struct SnapshotBuilder {
     machine: StateMachine,
     meta: SnapshotMeta,

@@ -111,7 +111,7 @@ async fn a_repeated_request_is_applied_once_even_after_a_restart() {
     world.nodes[&1].log.linearize(within(60)).await.unwrap();
     assert_eq!(propose(&world, first.clone()).await, WriteOutcome::Applied);
     assert_eq!(world.nodes[&1].get("key").as_deref(), Some("second"));
-    // Two of the same in one entry.
+    // Two copies of a request in one entry.
     let (one, two) = tokio::join!(
         propose(
             &world,
@@ -129,7 +129,7 @@ async fn a_repeated_request_is_applied_once_even_after_a_restart() {
         )
     );
     assert_eq!((one, two), (WriteOutcome::Applied, WriteOutcome::Applied));
-    // One that is not remembered any more is refused, not repeated.
+    // A request that is no longer remembered is refused, not applied again.
     let ahead = REMEMBERED_ENTRIES + 10;
     for number in 0..ahead / 2 {
         let node = &world.nodes[&1];

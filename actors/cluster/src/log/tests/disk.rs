@@ -58,8 +58,8 @@ async fn fill(folder: &Path) {
     std::process::exit(0); // as after a crash: nothing is tidied up
 }
 
-/// Whether a record can be read still. Pages that the engine was moving when the disk refused cannot be until the next start:
-/// then the store says so, and never that there is no such record.
+/// Whether a record can still be read. Pages that the engine was moving when the disk filled up are
+/// unreadable until the next start. The store then reports an error, never a missing record.
 fn is_readable(node: &Node, number: u32, value: &str) -> bool {
     match node.values().get(&format!("key-{number:05}")) {
         Ok(read) => {

@@ -41,7 +41,7 @@ pub(super) struct RunningLog {
     pub(super) stopped: CancellationToken,
 }
 
-/// What becomes of a message.
+/// The fate of a message.
 enum Delivery {
     After(Duration),
     Lost,

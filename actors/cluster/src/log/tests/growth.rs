@@ -50,7 +50,7 @@ async fn a_member_that_is_far_behind_gets_a_snapshot() {
         world.nodes[&2].log.status().snapshot > 100,
         "it came by entries, not by a snapshot"
     );
-    // The received state is its own: the node restarts from it.
+    // The received state is durable: the node restarts from it.
     world.stop(2).await;
     world.nodes[&1].put_eventually("meanwhile", "value").await;
     world.start(2).await;

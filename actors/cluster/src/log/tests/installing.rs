@@ -105,7 +105,7 @@ async fn send(node: &LogHandle, receiver: &SnapshotReceiver, snapshot: &Snapshot
     7
 }
 
-/// That of the leader whose entries the snapshot holds.
+/// The vote of the leader whose entries the snapshot holds.
 fn leaders_vote(snapshot: &Snapshot) -> super::super::raft::Vote {
     let SnapshotMeta { last_log_id, .. } = &snapshot.meta;
     let leader = last_log_id.unwrap().leader_id;
@@ -131,7 +131,8 @@ async fn a_snapshot_is_installed_to_the_end_when_its_sender_is_gone() {
     let folder = world.folder(2).join("cluster").join("log");
     let meta = snapshot.meta.clone();
     let mut end = Box::pin(receiver.end(&node.core, id(1), number, leaders_vote(&snapshot), meta));
-    // The kept file is gone once it is installed. So openraft answers the question for its vote, and nothing after it.
+    // The stored file is gone once it is installed. So let openraft answer the request for its vote, and
+    // block it afterwards.
     let before_vote = hold_raft(&node);
     assert!(futures::poll!(end.as_mut()).is_pending());
     let before_installation = hold_raft(&node);

@@ -83,7 +83,7 @@ fn run_and_kill(folder: PathBuf, members: u128, round: u32, lives: Duration) -> 
     let stdout = BufReader::new(child.stdout.take().unwrap());
     let reader = std::thread::spawn(move || {
         for line in stdout.lines().map_while(Result::ok) {
-            // A line begins where the harness left off; only whole ones count.
+            // The test harness may have begun the line, so search within it.
             if let Some((_, key)) = line.split_once("acknowledged ") {
                 sender.send(key.to_owned()).unwrap();
             }

@@ -64,7 +64,7 @@ async fn acknowledged_writes_survive_power_cuts_of_all_nodes() {
                 .lines()
                 .filter_map(|line| line.strip_prefix("acknowledged "));
             let acknowledged: Vec<String> = acknowledged.map(str::to_owned).collect();
-            // Before, the cluster may not have been formed.
+            // Before the first acknowledged write, the cluster may not have been formed.
             if !acknowledged.is_empty() {
                 left.push((cut, folder, acknowledged));
             }

@@ -1,4 +1,4 @@
-//! Nodes whose disks come back as they were earlier.
+//! Nodes whose disks are restored from older copies.
 
 use std::time::{Duration, Instant};
 
@@ -81,7 +81,8 @@ async fn nodes_agree_after_all_disks_come_back_from_different_moments() {
     println!("{trials} trials: agreed after {longest:?} at most, {replaced} states replaced");
 }
 
-/// Three writes are acknowledged by two nodes. One of them comes back without, the other one later: it has them alone.
+/// Two nodes acknowledge three writes. One returns with a disk from before them. The other returns later, as
+/// the only node that has them.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_alone_kept_lost_entries_takes_the_state_of_the_others() {
     let mut world = World::of(3, unhurried()).await;

@@ -340,7 +340,7 @@ impl World {
 
 fn copy_folder(from: &Path, to: &Path) {
     let mut entries: Vec<_> = std::fs::read_dir(from).unwrap().map(Result::unwrap).collect();
-    // The count of commits before the database, which must not have fewer.
+    // Copy the count of commits before the database, which must not have fewer commits.
     entries.sort_by_key(std::fs::DirEntry::file_name);
     for entry in entries {
         let to = to.join(entry.file_name());
@@ -353,7 +353,7 @@ fn copy_folder(from: &Path, to: &Path) {
     }
 }
 
-/// Waits until a condition holds. Counts looks, not time, so that a machine that stands still for a while fails no test.
+/// Waits until a condition holds. Counts polls, not time, so that a stall of the machine fails no test.
 pub async fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
     const LOOKS_MAX: u32 = 4_800;
     for _ in 0..LOOKS_MAX {

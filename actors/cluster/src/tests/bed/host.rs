@@ -1,4 +1,4 @@
-//! A host for placed actors, which records for which address it acted and when.
+//! A host for placed actors, which records which address it served and when.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,13 +20,13 @@ use crate::link::{LinkContext, LinkService};
 use crate::{EntityContext, EntityHost, ServiceError};
 use troupe_runtime::Deadline;
 
-/// Who acted for what, from when to when.
+/// Which node served which address, from when to when.
 #[derive(Clone, Default)]
 pub struct Account(Arc<Mutex<Entries>>);
 
 #[derive(Default)]
 struct Entries {
-    /// How long a host still works on actors that it has given away.
+    /// How long a host still works on actors that it has handed over.
     lingers: Duration,
     /// How many actors each node ran when it last finished its work.
     finished: BTreeMap<NodeId, usize>,
@@ -71,7 +71,7 @@ impl Account {
         self.0.lock().finished.get(&node).copied().unwrap_or_default()
     }
 
-    /// No two nodes may have acted for one key at the same time.
+    /// Checks that no two nodes served one key at the same time.
     pub fn check(&self) {
         let entries = self.0.lock();
         let now = Instant::now();
@@ -90,7 +90,7 @@ impl Account {
     }
 }
 
-/// Answers with the node's id; acts for a key from the first question until the next settlement.
+/// Answers with the node's ID. Serves a key from its first request until `settle` withdraws it.
 pub(super) struct Host {
     pub(super) node: NodeId,
     pub(super) account: Account,
@@ -124,7 +124,7 @@ impl EntityHost for Host {
         Box::pin(async move {
             // Stopping takes its time.
             tokio::time::sleep(Duration::from_millis(5)).await;
-            // An actor that a later settlement allows has begun meanwhile.
+            // Keep an actor that has started meanwhile under a later call of `settle`.
             let owned_now = Arc::clone(&account.0.lock().owned[&node]);
             let is_later = |key: &str| !running.contains_key(&(key.to_owned(), node)) && owned_now(key);
             account.end(node, |key| owned(key) || is_later(key));

@@ -45,7 +45,7 @@ impl World {
             .collect();
     }
 
-    /// The leader's actor ends, and starts its turn again.
+    /// The leader's lease actor restarts, and creates a new grantor for its term.
     pub(super) fn restart_lessor(&mut self) {
         let at = self.leader;
         if let Some((term, _)) = self.nodes[at].turn.take() {

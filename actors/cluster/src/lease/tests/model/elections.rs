@@ -3,12 +3,12 @@
 use super::*;
 
 impl World {
-    /// Whether a node is there for another.
+    /// Whether a node can answer another.
     pub(super) fn answers(&self, node: usize, to: usize) -> bool {
         !self.is_cut(node, to) && !self.is_cut(to, node) && !self.is_paused(node)
     }
 
-    /// Anybody leads that is able to, whatever the voters say.
+    /// Makes a random running node the leader, without an election.
     pub(super) fn elect(&mut self) {
         let able: Vec<usize> = (0..NODES)
             .filter(|node| self.nodes[*node].paused_until != u64::MAX)
@@ -92,7 +92,8 @@ impl World {
         self.now >= voter.heard_at.max(voter.followed_at) + silence
     }
 
-    /// A node wants to lead. It stands as soon as it knows of no leader, and asks for votes when it is free.
+    /// A node starts an election if it has not heard from a leader for a while, and requests votes if it may
+    /// vote.
     pub(super) fn stand(&mut self, node: usize) {
         let silence = self.timing.silence_before_election.as_millis() as u64;
         let voter = &self.nodes[node].voter;
@@ -122,7 +123,7 @@ impl World {
         }
     }
 
-    /// The nodes that can follow a leader's round do so; one that knows a later term deposes it.
+    /// The reachable nodes acknowledge a leader's round; one that knows a later term deposes the leader.
     pub(super) fn follow(&mut self, leader: usize, term: u64, sent_ms: u64) -> bool {
         let mut followers = usize::from(leader < VOTERS);
         for other in (0..NODES).filter(|other| *other != leader) {

@@ -2,7 +2,7 @@
 
 use super::*;
 
-/// What will happen, in milliseconds.
+/// A scheduled event. Times are in milliseconds.
 pub(super) enum Event {
     Renew(usize),
     /// A node learns of a new leader, and renews at once.
@@ -22,7 +22,7 @@ pub(super) enum Event {
         at: usize,
         epoch: Epoch,
     },
-    /// The voters answer the leader's round, or not any more.
+    /// The leader's round reaches the voters, which may no longer follow it.
     RoundReached {
         at: usize,
         term: u64,

@@ -1,5 +1,5 @@
-//! Plays tenants and lessors against delays, losses, pauses, elections and changes of the membership, and looks at every
-//! moment whether two nodes act for one address.
+//! Simulates lease holders and grantors under delays, losses, pauses, elections and changes of the
+//! membership, and checks at every step that no address is served by two nodes.
 #![allow(clippy::unwrap_used)]
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -63,7 +63,7 @@ fn membership(epoch: u64, up: &BTreeSet<usize>) -> Arc<Membership> {
     })
 }
 
-/// A node as one that votes.
+/// A node's state as a Raft voter.
 #[derive(Default)]
 struct Voter {
     term: u64,
@@ -78,14 +78,15 @@ struct Node {
     holder: LeaseHolder,
     voter: Voter,
     words: LeaderWords,
-    /// What the voters have answered in its turn.
+    /// The voters' last contact with earlier leaders, as reported to this node in its term.
     last_words: BTreeMap<NodeId, Instant>,
-    /// The last round on the strength of which it gave leases.
+    /// The last round on which this node based leases.
     own_round_at: u64,
     turn: Option<(u64, LeaseGrantor<(usize, u64)>)>,
-    /// The addresses for which something acts.
+    /// The addresses whose actors run on this node.
     acting: BTreeSet<usize>,
-    /// The addresses owned here, by what the node knew and whether it held a lease. Kept because they are read in every step.
+    /// The addresses that this node owns, with the view and the lease from which they follow. Cached because
+    /// they are read in every step.
     here: Option<(OwnershipView, bool, BTreeSet<usize>)>,
     settling: u64,
     paused_until: u64,
@@ -128,11 +129,11 @@ struct World {
     /// Pairs of nodes whose messages are lost, and until when.
     cuts: VecDeque<(usize, usize, u64)>,
     timing: LeaseTiming,
-    /// The longest between two words of the leader to its followers.
+    /// The longest interval between two heartbeats of the leader.
     heartbeat_ms: u64,
-    /// What messages take that are neither lost nor late.
+    /// The maximum delay of messages that are neither lost nor late.
     delay_ms_max: u64,
-    /// From the election of a leader to the begin of its turn.
+    /// The maximum time from a leader's election until it grants leases.
     catching_up_ms_max: u64,
     asks_answered: u64,
     hand_overs: u64,
@@ -336,7 +337,7 @@ impl World {
         self.now += 1;
     }
 
-    /// Everyone is asked for everything, all the time.
+    /// Sends a request for every address to every node, and checks that at most one node serves it.
     fn act(&mut self) {
         let now = self.instant(self.now);
         for key in 0..ADDRESSES {
@@ -349,7 +350,8 @@ impl World {
                 if is_here {
                     node.acting.insert(key);
                 }
-                // A process that was paused during its work continues until it notices the pause. The gate is closed.
+                // A process that was paused during its work continues until it notices the pause. It accepts
+                // no new requests.
                 if is_here || (node.acting.contains(&key) && !node.was_paused) {
                     actors.push(at);
                 }

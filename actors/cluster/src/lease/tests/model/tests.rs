@@ -57,7 +57,7 @@ fn without_faults_every_address_has_an_owner_and_a_loss_is_repaired_soon() {
     for at in 0..NODES {
         world.after(0, 5, Event::Apply { at, epoch: 2 });
     }
-    // The lease of the lost one, which may be confirmed two words of the leader later, the time it has to stop, and a round.
+    // The lost node's lease, which may be confirmed two heartbeats later, its time to stop, and a round.
     let lease_ms = (world.timing.lasts + world.timing.grace).as_millis() as u64;
     let soon = 1_500 + 2 * world.heartbeat_ms + lease_ms + 100;
     undisturbed(&mut world, soon);
@@ -69,7 +69,7 @@ fn without_faults_every_address_has_an_owner_and_a_loss_is_repaired_soon() {
     );
 }
 
-/// As one that was the only voter.
+/// As after the election of a sole voter.
 #[test]
 fn a_leader_elected_without_silence_waits_for_whole_leases() {
     let timing = LeaseTiming::default();
@@ -91,7 +91,8 @@ fn a_leader_elected_without_silence_waits_for_whole_leases() {
     assert_eq!(clears_after(true), Some(whole - silence));
 }
 
-/// It still acts when it is declared down, as long as its lease lasts; the leader at that time must know that.
+/// A node that is cut off. It still runs its actors after it is declared down, as long as its lease lasts;
+/// every leader must respect that.
 struct CutOff {
     world: World,
     leader: usize,
@@ -154,7 +155,7 @@ fn a_leader_that_is_deposed_and_elects_another_at_once_does_not_shorten_its_leas
         let deposer = (0..VOTERS)
             .find(|voter| *voter != leader && *voter != node)
             .unwrap();
-        // It had heard nothing for a while, and stood in vain.
+        // This voter had heard from no leader for a while, and lost an election.
         let term = cut_off.world.term;
         cut_off.world.nodes[deposer].voter.term = term + 1;
         cut_off.world.nodes[deposer].voter.heard_at = 0;
@@ -166,8 +167,8 @@ fn a_leader_that_is_deposed_and_elects_another_at_once_does_not_shorten_its_leas
     }
 }
 
-/// Voters are free to vote after the silence, and stand a moment later. Then the leases which the dead leader gave must
-/// last until the next one gives some.
+/// Voters may vote after the silence, and start an election a moment later. The dead leader's leases must
+/// last until the next leader grants new ones.
 #[test]
 fn the_loss_of_a_leader_ends_no_lease_of_other_nodes() {
     const STANDS_AFTER_MS: u64 = 30;
@@ -187,7 +188,7 @@ fn the_loss_of_a_leader_ends_no_lease_of_other_nodes() {
             .map(|node| (node, world.nodes[node].holder.view().lapses))
             .collect();
         world.nodes[dead].paused_until = u64::MAX;
-        // At the latest: that was its last word.
+        // The latest case: the leader sent a heartbeat just before it died.
         let silence = world.timing.silence_before_election.as_millis() as u64;
         let election = death + silence + STANDS_AFTER_MS + world.rng.u64(0..=VOTES_MS_MAX);
         while world.now < election {
