@@ -1,4 +1,4 @@
-//! The actor that instructs the hosts of placed actors which addresses this node may own.
+//! The actor that tells the hosts of placed actors which addresses this node owns.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Mailbox, System};
 /// Messages to the placement's actor.
 #[derive(Debug, strum::IntoStaticStr)]
 pub(crate) enum PlacementMessage {
-    /// What may be acted for has changed, or a host has come.
+    /// The ownership view or the lease has changed, or a host has registered.
     Changed,
     /// The hosts have settled for this epoch, after this number of lapses.
     Settled(HostsReconciled),
@@ -33,9 +33,9 @@ pub(crate) struct HostsReconciled {
 }
 
 const MAILBOX_MESSAGES_MAX: u32 = 256;
-/// How long the lease's actor may take to say that the lease is over.
-const SPEECH_TIMEOUT: Duration = Duration::from_millis(20);
-/// How often it is looked whether there is a lease again, to watch its end.
+/// How long to wait, after the lease has expired, for the lease's actor to publish that.
+const EXPIRY_NOTICE_TIMEOUT: Duration = Duration::from_millis(20);
+/// How often to poll for a new lease, in order to watch its expiry.
 const LEASE_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Cached state: everything is in the view.
@@ -64,7 +64,8 @@ impl ReconcileProgress {
         self.last_number
     }
 
-    /// That is done. To what the hosts keep now, if that is known.
+    /// Marks an instruction as done. Returns the latest finished instruction, unless an earlier one is still
+    /// in progress.
     fn done(&mut self, settled: HostsReconciled) -> Option<HostsReconciled> {
         self.under_way.remove(&settled.number);
         let last = self.last_done.filter(|last| last.number > settled.number);
@@ -140,14 +141,14 @@ impl Actor for PlacementActor {
     }
 }
 
-/// Returns when a lease that was held has run out, and the lease's actor, which should have said so, has not.
+/// Returns when a held lease has expired and the lease's actor has not published that in time.
 async fn end_of_lease(lease: &LeaseClock, was_held: &mut bool) {
     loop {
         if let Some(ends_at) = lease.ends_at() {
             *was_held = true;
             tokio::time::sleep_until(ends_at).await;
         } else if *was_held {
-            tokio::time::sleep(SPEECH_TIMEOUT).await;
+            tokio::time::sleep(EXPIRY_NOTICE_TIMEOUT).await;
             *was_held = lease.is_held();
             if !*was_held {
                 return;

@@ -22,8 +22,8 @@ use crate::error::ConversationError;
 use crate::messages::{ConversationMessage, MessageDetails};
 use crate::service::context::ConversationContext;
 use troupe_cluster::dispatcher::OwnershipCheck;
+use troupe_cluster::owner_wait::OwnerWait;
 use troupe_cluster::pieces::{append, send_ahead};
-use troupe_cluster::retry_budget::RetryBudget;
 use troupe_cluster::{
     ActorLocation, ClusterError, ClusterHandle, EntityContext, EntityHost, NoOwnerReason, ServiceError,
     StreamItem,
@@ -155,7 +155,7 @@ impl RequestDispatcher<'_> {
     ) -> Result<ConversationResponse, ConversationError> {
         let cluster = &self.conversations.shared.services.cluster;
         let within = cluster.with_failover(super::handle::ANSWER_TIMEOUT);
-        let mut retry_budget = RetryBudget::begin(cluster, Deadline::within(within));
+        let mut owner_wait = OwnerWait::begin(cluster, Deadline::within(within));
         loop {
             let error = match cluster.locate(&address_of(id)) {
                 ActorLocation::Here(_) => return self.answer_here(id, question).await,
@@ -180,7 +180,7 @@ impl RequestDispatcher<'_> {
                     detail: format!("{reason:?}"),
                 },
             };
-            if !retry_budget.wait().await {
+            if !owner_wait.wait().await {
                 return Err(error.into());
             }
         }

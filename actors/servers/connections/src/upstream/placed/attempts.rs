@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::value::RawValue;
 use tokio::time::Instant;
 use troupe_cluster::ClusterHandle;
-use troupe_cluster::retry_budget::RetryBudget;
+use troupe_cluster::owner_wait::OwnerWait;
 use troupe_outbound::UpstreamError;
 use troupe_protocol::mcp::{ListKind, method};
 use troupe_protocol::server::ServerName;
@@ -46,7 +46,7 @@ pub(super) struct RetryAttempts<'a> {
     name: &'a ServerName,
     /// The revision of the server's placement when the last attempt began.
     revision: Option<u64>,
-    retry_budget: RetryBudget,
+    owner_wait: OwnerWait,
     began: Instant,
     /// How often an owner was lost while it executed the request.
     losses: u32,
@@ -65,7 +65,7 @@ impl<'a> RetryAttempts<'a> {
             revision: cluster
                 .placement_of(name.as_str())
                 .map(|placement| placement.revision),
-            retry_budget: RetryBudget::begin(&connection_pool.cluster, deadline),
+            owner_wait: OwnerWait::begin(&connection_pool.cluster, deadline),
             began: Instant::now(),
             losses: 0,
         }
@@ -81,7 +81,7 @@ impl<'a> RetryAttempts<'a> {
         let (error, may_retry) = match trouble {
             // The server goes back to its former node.
             RemoteCallError::Final(error) if is_not_started(&error) && self.has_moved() => {
-                (error, self.retry_budget.wait().await)
+                (error, self.owner_wait.wait().await)
             }
             RemoteCallError::Final(error) => return Err(error),
             RemoteCallError::Lost(error) if !is_idempotent || self.losses >= RETRIES_MAX => {
@@ -90,16 +90,16 @@ impl<'a> RetryAttempts<'a> {
             RemoteCallError::Lost(error) => {
                 self.losses += 1;
                 // The other nodes begin to take over the server only now.
-                self.retry_budget.restart();
-                (error, self.retry_budget.wait().await)
+                self.owner_wait.restart();
+                (error, self.owner_wait.wait().await)
             }
             RemoteCallError::Moving(error) => {
                 if self.began.elapsed() < MOVE_WAIT_MAX {
-                    self.retry_budget.restart();
+                    self.owner_wait.restart();
                 }
-                (error, self.retry_budget.wait_at_most(MOVE_PAUSE).await)
+                (error, self.owner_wait.wait_at_most(MOVE_PAUSE).await)
             }
-            RemoteCallError::NotAsked(error) => (error, self.retry_budget.wait().await),
+            RemoteCallError::NotAsked(error) => (error, self.owner_wait.wait().await),
         };
         if may_retry { Ok(()) } else { Err(error) }
     }

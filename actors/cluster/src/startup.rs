@@ -1,4 +1,4 @@
-//! Puts the parts of the cluster on this node together.
+//! Starts the cluster on this node: creates its components and their supervision tree.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -38,16 +38,16 @@ use crate::reception::JoinHandler;
 use crate::rpc;
 use crate::trust::TrustRenewer;
 
-/// What a node brings into its cluster.
+/// The dependencies of the cluster on this node.
 pub struct ClusterDependencies {
     pub system: System,
-    /// Where the cluster's supervisor stands in the tree.
+    /// The path of the cluster's supervisor in the supervision tree.
     pub path: ActorPath,
     /// The data folder, which holds the identity.
     pub data: PathBuf,
     /// The store; from the start on, its replicated trees go through the log.
     pub store: Store,
-    /// This start of the node.
+    /// The node's ID, name and generation.
     pub record: NodeRecord,
     /// The bound port for other nodes.
     pub port: NodePort,
@@ -59,19 +59,19 @@ pub struct ClusterDependencies {
     pub version: String,
     /// The labels and the zone of this node.
     pub labels: NodeLabels,
-    /// The way into a cluster, for a node that belongs to none.
+    /// The join string, for a node that belongs to no cluster.
     pub join: Option<JoinString>,
     /// Where members may listen, as `host:port`. A node without a majority looks for them there.
     pub discovery: Vec<String>,
-    /// With which secrets other nodes join by themselves, if they may.
+    /// The secrets with which other nodes may join without a join string, if that is enabled.
     pub join_secrets: Option<JoinSecretSource>,
     /// How long this node trusts its keys and rules without a majority.
     pub isolation_max: Duration,
-    /// How the parts behave.
+    /// The settings of the components.
     pub settings: ClusterSettings,
 }
 
-/// How the parts of the cluster behave.
+/// The settings of the cluster's components.
 #[derive(Debug, Clone, Default)]
 pub struct ClusterSettings {
     /// The stall that the other settings tolerate.
@@ -84,16 +84,16 @@ pub struct ClusterSettings {
     pub detection: DetectionTiming,
 }
 
-/// The cluster on this node, put together; its actors start with `child`.
+/// The cluster on this node; its actors start with `child`.
 #[derive(Debug)]
 pub struct StartedCluster {
-    /// What the rest of the node uses.
+    /// The interface for the rest of the node.
     pub handle: ClusterHandle,
-    /// The actors, to be started before all that writes to replicated trees.
+    /// The actors, which must start before anything that writes to replicated trees.
     pub child: ChildSpec,
     /// Streams with HTTP requests from other nodes; the receiver serves them.
     pub http: mpsc::Receiver<HttpStream>,
-    /// Who this node is; holds the cluster's key.
+    /// This node's identity; holds the cluster's key.
     pub identity: Arc<ClusterIdentity>,
     pub links: LinksHandle,
     pub log: LogHandle,
@@ -105,7 +105,7 @@ pub enum ClusterStartError {
     /// The identity cannot be read or made.
     #[error(transparent)]
     Identity(#[from] IdentityError),
-    /// The cluster does not take this node.
+    /// The cluster did not admit this node.
     #[error(transparent)]
     Enrol(#[from] EnrolError),
     /// The log cannot be opened.
@@ -126,7 +126,7 @@ impl Coded for ClusterStartError {
     }
 }
 
-/// How this node came into its cluster; kept in the store.
+/// Whether this node founded or joined its cluster; kept in the store.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum JoinRecord {
     Founded,
@@ -136,15 +136,12 @@ pub(super) enum JoinRecord {
 const ENTRY_TREE: &str = "cluster";
 const ENTRY_KEY: &str = "entry";
 
-/// How this node came into its cluster, under [`ENTRY_KEY`].
+/// The tree that has the [`JoinRecord`] under [`ENTRY_KEY`].
 pub(super) fn entry(store: &Store) -> Result<TypedTree<JoinRecord>, StoreError> {
     store.tree(ENTRY_TREE, 1, PersonalData::None)
 }
 
-/// Founds a cluster, joins one, or comes back to the one this node belongs to.
-///
-/// # Errors
-/// [`ClusterStartError`].
+/// Founds a cluster, joins one, or rejoins the one to which this node belongs.
 #[boxed_future]
 pub async fn start(parts: ClusterDependencies) -> Result<StartedCluster, ClusterStartError> {
     let (identity, entry) = enter(&parts).await?;
@@ -242,7 +239,7 @@ pub async fn start(parts: ClusterDependencies) -> Result<StartedCluster, Cluster
     })
 }
 
-/// Gives the parts their way to other nodes, and tells the links whom to let in.
+/// Gives the components access to other nodes, and installs the links' handler of joins and filter of peers.
 fn connect(
     parts: &ClusterDependencies,
     identity: &Arc<ClusterIdentity>,
@@ -278,7 +275,7 @@ fn connect(
     }));
 }
 
-/// Finds out, or brings about, to which cluster this node belongs.
+/// Loads this node's identity; without one, founds or joins a cluster.
 async fn enter(parts: &ClusterDependencies) -> Result<(Arc<ClusterIdentity>, JoinRecord), ClusterStartError> {
     let kept = entry(&parts.store)?;
     let node = parts.record.id;
@@ -286,7 +283,8 @@ async fn enter(parts: &ClusterDependencies) -> Result<(Arc<ClusterIdentity>, Joi
         if parts.join.is_some() {
             tracing::warn!("this node already belongs to a cluster, so the join string is ignored");
         }
-        // Without an entry it joined and ended before it could note whom it had met: others dial it.
+        // Without an entry, the node joined but stopped before it could store its peers. The other nodes dial
+        // it.
         let entry = kept.get(ENTRY_KEY)?.unwrap_or(JoinRecord::Joined {
             peers: BTreeMap::new(),
         });

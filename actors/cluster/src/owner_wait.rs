@@ -9,25 +9,25 @@ use troupe_protocol::cluster::Epoch;
 use super::ClusterHandle;
 use troupe_runtime::Deadline;
 
-/// Longer than a dead node takes to be noticed and what it had to be taken over, and than something that moves takes to be
-/// given away.
-const PATIENCE: Duration = Duration::from_secs(8);
-/// On a node that follows no majority: others may have to do the work.
-const PATIENCE_WITHOUT_LEASE: Duration = Duration::from_secs(2);
-/// The longest pause before it is looked again who the owner is.
+/// Longer than it takes to detect a failed node and take over its actors, or to hand over an actor that
+/// moves.
+const OWNER_TIMEOUT: Duration = Duration::from_secs(8);
+/// The shorter timeout on a node without a lease, where other nodes may have to serve the request.
+const OWNER_TIMEOUT_WITHOUT_LEASE: Duration = Duration::from_secs(2);
+/// The longest pause before the owner is looked up again.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// One that waits for an owner.
+/// A request's wait for a reachable owner of its address.
 #[derive(Debug)]
-pub struct RetryBudget {
+pub struct OwnerWait {
     cluster: ClusterHandle,
     epochs: watch::Receiver<(Epoch, bool)>,
     began: Instant,
     deadline: Deadline,
 }
 
-impl RetryBudget {
-    /// Begins to wait; never longer than until the deadline.
+impl OwnerWait {
+    /// Begins a wait, which ends at the deadline at the latest.
     pub fn begin(cluster: &ClusterHandle, deadline: Deadline) -> Self {
         Self {
             epochs: cluster.epochs(),
@@ -42,19 +42,20 @@ impl RetryBudget {
         self.began = Instant::now();
     }
 
-    /// Waits until it is worth looking again who the owner is. False when it has been waited for long enough.
+    /// Waits until the owner should be looked up again. Returns false once the timeout or the deadline has
+    /// passed.
     pub async fn wait(&mut self) -> bool {
         self.wait_at_most(POLL_INTERVAL).await
     }
 
     /// As [`wait`](Self::wait), with another pause. A new owner ends the pause.
     pub async fn wait_at_most(&mut self, pause: Duration) -> bool {
-        let retry_budget = if self.cluster.holds_lease() {
-            self.cluster.with_failover(PATIENCE)
+        let timeout = if self.cluster.holds_lease() {
+            self.cluster.with_failover(OWNER_TIMEOUT)
         } else {
-            PATIENCE_WITHOUT_LEASE
+            OWNER_TIMEOUT_WITHOUT_LEASE
         };
-        let until = (self.began + retry_budget).min(self.deadline.instant());
+        let until = (self.began + timeout).min(self.deadline.instant());
         let now = Instant::now();
         if now >= until {
             return false;
@@ -75,27 +76,27 @@ mod tests {
         let cluster = ClusterHandle::alone(NodeId::from_ulid(ulid::Ulid(1)));
         for (within, waited) in [
             (Duration::from_secs(3), Duration::from_secs(3)),
-            (PATIENCE * 2, PATIENCE),
+            (OWNER_TIMEOUT * 2, OWNER_TIMEOUT),
         ] {
             let began = Instant::now();
-            let mut retry_budget = RetryBudget::begin(&cluster, Deadline::within(within));
-            while retry_budget.wait().await {}
+            let mut owner_wait = OwnerWait::begin(&cluster, Deadline::within(within));
+            while owner_wait.wait().await {}
             assert_eq!(began.elapsed(), waited);
         }
-        let mut retry_budget = RetryBudget::begin(&cluster, Deadline::within(PATIENCE * 3 / 2));
-        while retry_budget.wait().await {}
-        retry_budget.restart();
+        let mut owner_wait = OwnerWait::begin(&cluster, Deadline::within(OWNER_TIMEOUT * 3 / 2));
+        while owner_wait.wait().await {}
+        owner_wait.restart();
         let began = Instant::now();
-        while retry_budget.wait_at_most(PATIENCE).await {}
+        while owner_wait.wait_at_most(OWNER_TIMEOUT).await {}
         assert_eq!(
             began.elapsed(),
-            PATIENCE / 2,
+            OWNER_TIMEOUT / 2,
             "the deadline ends a restarted wait"
         );
         cluster.shared.lease.set(None);
         let began = Instant::now();
-        let mut retry_budget = RetryBudget::begin(&cluster, Deadline::within(PATIENCE));
-        while retry_budget.wait().await {}
-        assert_eq!(began.elapsed(), PATIENCE_WITHOUT_LEASE);
+        let mut owner_wait = OwnerWait::begin(&cluster, Deadline::within(OWNER_TIMEOUT));
+        while owner_wait.wait().await {}
+        assert_eq!(began.elapsed(), OWNER_TIMEOUT_WITHOUT_LEASE);
     }
 }
