@@ -9,8 +9,7 @@ pub use collection::{Collection, CollectionList, CollectionName, CollectionPatch
 pub use extensions::{has_document_extension, has_picture_extension};
 pub use stale::{StaleCollection, StaleDocument, StaleReason};
 pub use sync::{
-    NOTHING_RECOGNISED, PICTURE_DIGEST_CHARS, PictureModels, SYNC_REPORT_INTERVAL, SyncFailure, SyncReport,
-    SyncState, SyncTarget,
+    PICTURE_DIGEST_CHARS, PictureModels, SYNC_REPORT_INTERVAL, SyncFailure, SyncReport, SyncState, SyncTarget,
 };
 
 use std::fmt;

@@ -3,6 +3,8 @@
 //! A code never changes its meaning and is never used again once retired. Each error enum of the actors maps its
 //! variants to these codes; each code has its place in `docs/reference/errors.md`, which is made from this table.
 
+mod reason;
+
 use std::error::Error;
 
 use serde::{Deserialize, Serialize};
@@ -10,6 +12,8 @@ use utoipa::ToSchema;
 
 use crate::id::CorrelationId;
 use crate::sandbox::SandboxRefusal;
+
+pub use reason::ProblemReason;
 
 /// The root cause of an error: the last one in the chain, or the error itself if it has no cause.
 pub fn innermost<'a>(error: &'a (dyn Error + 'static)) -> &'a (dyn Error + 'static) {
@@ -636,6 +640,11 @@ pub trait Coded: Error {
         self.code().is_for_load().then_some(1)
     }
 
+    /// The case of the code, if a program must tell it from the others.
+    fn problem_reason(&self) -> Option<ProblemReason> {
+        None
+    }
+
     /// What a person must do before the request can succeed.
     fn prerequisite(&self) -> Option<Prerequisite> {
         None
@@ -671,6 +680,8 @@ pub struct Problem {
     pub sandbox_refusal: Option<Box<SandboxRefusal>>,
     /// What a person must do before the request can succeed.
     pub requires: Option<Box<Prerequisite>>,
+    /// The case of the code, for programs that act on it.
+    pub reason: Option<Box<ProblemReason>>,
 }
 
 /// A step that a request waits for.
@@ -703,7 +714,13 @@ impl Problem {
             correlation_id: None,
             sandbox_refusal: None,
             requires: None,
+            reason: None,
         }
+    }
+
+    /// Whether the problem is this case of its code.
+    pub fn has_reason(&self, reason: ProblemReason) -> bool {
+        self.reason.as_deref() == Some(&reason)
     }
 }
 
@@ -711,6 +728,7 @@ impl<E: Coded> From<&E> for Problem {
     fn from(error: &E) -> Self {
         Self {
             requires: error.prerequisite().map(Box::new),
+            reason: error.problem_reason().map(Box::new),
             ..Self::new(error.code(), error.to_string())
         }
     }

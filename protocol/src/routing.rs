@@ -158,6 +158,20 @@ pub struct ModelStatus {
     pub state: ModelState,
     /// Name and source of the model, or the missing file and its folder.
     pub detail: String,
+    /// The commands that download the missing files on a node's machine.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub fetch_commands: Vec<String>,
+}
+
+impl ModelStatus {
+    /// The status of a model that lacks no files.
+    pub fn new(state: ModelState, detail: String) -> Self {
+        Self {
+            state,
+            detail,
+            fetch_commands: Vec::new(),
+        }
+    }
 }
 
 /// Success rate of a tool that the router chose, over all nodes. Counts halve every two weeks.

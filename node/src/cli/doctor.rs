@@ -17,7 +17,6 @@ use clap::Args;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use troupe_client::Target;
-use troupe_client::assistant::offer;
 use troupe_client::client::{self, ADMIN_KEY_FILE, Client, NODE_FILE, NodeFile};
 use troupe_client::error::CliError;
 use troupe_client::output::{Output, Table, counted};
@@ -72,6 +71,9 @@ struct Check {
     /// Whether something optional is absent. The verdict is then `ok`, because scripts know only three verdicts.
     #[serde(default)]
     is_note: bool,
+    /// The commands that download a missing model.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    fetch_commands: Vec<String>,
 }
 
 impl Check {
@@ -81,6 +83,14 @@ impl Check {
             verdict,
             detail: detail.into(),
             is_note: false,
+            fetch_commands: Vec::new(),
+        }
+    }
+
+    fn with_fetch_commands(self, fetch_commands: Vec<String>) -> Self {
+        Self {
+            fetch_commands,
+            ..self
         }
     }
 
@@ -118,7 +128,7 @@ fn describe(checks: &[Check]) -> String {
             CheckVerdict::Warning => "warning",
             CheckVerdict::Error => "ERROR",
         };
-        let mut detail = for_people(&check.detail);
+        let mut detail = for_people(check);
         if check.check == MODEL_FILES {
             detail += " (this model finds tools by meaning)";
         }
@@ -127,12 +137,11 @@ fn describe(checks: &[Check]) -> String {
     table.to_string()
 }
 
-/// The full detail of a missing model has several lines. People need only the command that installs the model, which the detail
-/// names last.
-fn for_people(detail: &str) -> String {
-    match offer::commands_in(detail).last() {
+/// The full detail of a missing model has several lines. People need only the last command, which installs the model.
+fn for_people(check: &Check) -> String {
+    match check.fetch_commands.last() {
         Some(command) => format!("not installed; `{command}` installs it"),
-        None => detail.to_owned(),
+        None => check.detail.clone(),
     }
 }
 
@@ -376,11 +385,12 @@ fn model_files(config: &Config, data: &Path) -> Check {
         Err(missing) => {
             let detail = format!("{missing}. Until the model is installed, only keyword search finds tools");
             // A model that the settings name is not optional.
-            if config.embedding.model.is_empty() {
+            let check = if config.embedding.model.is_empty() {
                 Check::note(MODEL_FILES, detail)
             } else {
                 Check::new(MODEL_FILES, CheckVerdict::Warning, detail)
-            }
+            };
+            check.with_fetch_commands(missing.fetch_commands)
         }
     }
 }
@@ -391,7 +401,7 @@ fn files_of_models(config: &Config, data: &Path) -> Vec<Check> {
         let status = wanted.status(&folders);
         match status.state {
             ModelState::Ready => Check::new(wanted.job, CheckVerdict::Ok, status.detail),
-            _ => Check::note(wanted.job, status.detail),
+            _ => Check::note(wanted.job, status.detail).with_fetch_commands(status.fetch_commands),
         }
     };
     [RERANKER, SILERO, MOONSHINE, HIBARI, KOKORO, PP_OCR, VIT]
@@ -520,11 +530,12 @@ mod tests {
 
     #[test]
     fn people_read_how_to_install_a_model() {
-        let detail = "x requires a/{b,c}. Run `troupe model fetch` and `troupe model fetch kokoro`, or set TROUPE_MODELS";
+        let commands = ["troupe model fetch", "troupe model fetch kokoro"].map(str::to_owned);
+        let missing = Check::note("x", "x requires a").with_fetch_commands(commands.into());
         assert_eq!(
-            for_people(detail),
+            for_people(&missing),
             "not installed; `troupe model fetch kokoro` installs it"
         );
-        assert_eq!(for_people("/d/x: valid"), "/d/x: valid");
+        assert_eq!(for_people(&Check::note("x", "/d/x: valid")), "/d/x: valid");
     }
 }

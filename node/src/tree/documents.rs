@@ -65,9 +65,6 @@ fn parser_process() -> DocumentParser {
 fn read_picture(vision: Vision) -> ReadPicture {
     Arc::new(move |picture| {
         let vision = vision.clone();
-        Box::pin(async move {
-            let seen = vision.look(Priority::Batch, picture).await;
-            seen.map_err(|error| error.to_string())
-        })
+        Box::pin(async move { vision.look(Priority::Batch, picture).await })
     })
 }

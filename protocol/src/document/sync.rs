@@ -12,8 +12,6 @@ use crate::time::Timestamp;
 pub const SYNC_REPORT_INTERVAL: Duration = Duration::from_secs(120);
 /// The hexadecimal digits of a picture's SHA-256 hash by which a collection remembers that it has no text.
 pub const PICTURE_DIGEST_CHARS: usize = 16;
-/// Part of the problem of a file whose pictures were read without a fault, and have no text.
-pub const NOTHING_RECOGNISED: &str = "nothing was recognised in its images";
 
 /// What a sync says about itself, before and after its changes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

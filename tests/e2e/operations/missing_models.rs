@@ -92,6 +92,26 @@ async fn limited_results_offer_the_models_except_to_the_role_user() {
 }
 
 #[tokio::test]
+async fn programs_find_what_is_missing_in_fields() {
+    let node = Node::start().await;
+    let status = node.api.get("/api/v1/status").await.ok();
+    assert_eq!(status["reading"]["fetch_commands"], json!(["troupe model fetch"]));
+
+    let photo = node.scratch().join("photo.png");
+    std::fs::write(&photo, b"\x89PNG\r\n\x1a\n").unwrap();
+    node.cli(&["document", "add", &photo.display().to_string()]).await;
+    let documents = node.api.get("/api/v1/documents").await.ok();
+    assert_eq!(
+        documents["documents"][0]["problem"]["reason"]["kind"],
+        "image_model_missing"
+    );
+
+    let question = json!({ "text": "hello", "client": { "time_zone": "Mars/Olympus" } });
+    let refused = node.api.post("/api/v1/ask", &question).await;
+    assert_eq!(refused.json()["reason"]["kind"], "unknown_time_zone");
+}
+
+#[tokio::test]
 async fn only_administrators_read_the_command_for_a_missing_model() {
     let node = Node::start().await;
     let key = json!({ "name": "laptop", "role": "user" });

@@ -15,6 +15,7 @@ export class ProblemError extends Error {
     readonly type?: string,
     readonly sandboxRefusal?: Problem["sandbox_refusal"],
     readonly requires?: Problem["requires"],
+    readonly reason?: Problem["reason"],
   ) {
     super(message);
     this.name = "ProblemError";
@@ -139,7 +140,7 @@ export async function problemOf(response: Response): Promise<ProblemError> {
   try {
     const body = (await response.json()) as Partial<Problem>;
     const message = body.detail || body.title || response.statusText;
-    return new ProblemError(response.status, message, body.code, body.correlation_id ?? correlationId, body.type, body.sandbox_refusal, body.requires);
+    return new ProblemError(response.status, message, body.code, body.correlation_id ?? correlationId, body.type, body.sandbox_refusal, body.requires, body.reason);
   } catch {
     const message = PROXY_ANSWERS[response.status] ?? `${response.status} ${response.statusText}`.trim();
     return new ProblemError(response.status, message, undefined, correlationId);

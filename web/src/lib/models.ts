@@ -1,15 +1,15 @@
 // The local models of all nodes: which are missing for a feature, and installing them.
 import { here } from "./address";
 import { get, problemOf } from "./api";
-import type { ClusterModels, ModelFeature, NodeModels, Turn } from "./types";
+import type { ClusterModels, ModelFeature, NodeModels, Problem, Turn } from "./types";
 
-/** Whether a reason is the missing model for images. Errors of documents and screens have no code for this reason. */
-export const blamesImageModel = (reason: string | null | undefined): boolean => reason?.includes("the model that reads text in images is not installed") ?? false;
+/** Whether the cause of a problem is the missing model for images. */
+export const lacksImageModel = (problem: Problem | null | undefined): boolean => problem?.reason?.kind === "image_model_missing";
 
 /** The feature on whose models an answer depends. */
 export function featureOf(turn: Turn): "search" | "documents" | "images" | null {
   const hasCalled = (name: string) => turn.calls.some(({ server, tool }) => server === "troupe" && tool === name);
-  if ([turn.problem?.detail, turn.screen?.unread].some(blamesImageModel)) return "images";
+  if (lacksImageModel(turn.problem) || turn.screen?.unread) return "images";
   if (hasCalled("search_documents")) return "documents";
   return turn.status === "nothing_fits" || hasCalled("find_tools") ? "search" : null;
 }

@@ -1,6 +1,6 @@
 //! What can go wrong with a conversation, apart from what its answers say.
 
-use troupe_protocol::error::{Code, Coded, Problem};
+use troupe_protocol::error::{Code, Coded, Problem, ProblemReason};
 use troupe_protocol::id::{ConversationId, TurnId};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::{AskError, StartChildError};
@@ -87,7 +87,7 @@ pub enum ConversationError {
     /// The actor did not answer.
     #[error(transparent)]
     Ask(#[from] AskError),
-    /// The answer did not come in time; the turn continues. `troupe ask` reads the ID from this text.
+    /// The answer did not come in time; the turn continues.
     #[error(
         "the answer is not ready yet, and the turn continues. Do not ask again; read the answer later with \
          GET /api/v1/conversations/{0}"
@@ -127,6 +127,14 @@ impl Coded for ConversationError {
             Self::DeadlineExceeded(_) => Code::DeadlineExceeded,
             Self::Elsewhere { code, .. } => *code,
             Self::LongMessage(problem) => problem.code.parse().unwrap_or(Code::Internal),
+        }
+    }
+
+    fn problem_reason(&self) -> Option<ProblemReason> {
+        match *self {
+            Self::UnknownTimeZone(_) => Some(ProblemReason::UnknownTimeZone),
+            Self::DeadlineExceeded(conversation_id) => Some(ProblemReason::TurnContinues { conversation_id }),
+            _ => None,
         }
     }
 }

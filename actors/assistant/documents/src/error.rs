@@ -1,13 +1,17 @@
 //! Errors of requests about documents.
 
+mod no_text;
+
 use troupe_blobs::BlobError;
 use troupe_protocol::access::InvalidCaller;
 use troupe_protocol::access::RuleCaller;
 use troupe_protocol::document::{CollectionName, DocumentId};
-use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::error::{Code, Coded, ProblemReason};
 use troupe_reading::sql::query::QueryError;
 use troupe_reading::{ENCODING_EXAMPLES, KindError, ReadError};
 use troupe_store::{StoreError, WriteError};
+
+pub use no_text::{NoText, reason_in_earlier_record};
 
 /// Readers and writers of one collection. An audit entry has room for about so many.
 pub(crate) const RIGHTS_MAX: usize = 32;
@@ -103,8 +107,8 @@ pub enum DocumentError {
     )]
     FileMissing,
     /// The file contains no text.
-    #[error("the file contains no text{0}")]
-    NoText(String),
+    #[error("{0}")]
+    NoText(Box<NoText>),
     /// Only images can be compared.
     #[error("{0:?} is not an image; only images can be compared")]
     NotImage(String),
@@ -235,6 +239,13 @@ impl Coded for DocumentError {
             Self::NotReady(_) => Code::DeadlineExceeded,
             Self::Write(error) => error.code(),
             Self::Store(error) => error.code(),
+        }
+    }
+
+    fn problem_reason(&self) -> Option<ProblemReason> {
+        match self {
+            Self::NoText(no_text) => no_text.problem_reason(),
+            _ => None,
         }
     }
 }

@@ -9,11 +9,10 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use troupe_protocol::document::NOTHING_RECOGNISED;
 use troupe_protocol::error::Problem;
 use troupe_runtime::blocking;
 
-use super::error::DocumentError;
+use super::error::{DocumentError, NoText};
 use super::files::DocumentFiles;
 use super::index::{IndexSegment, PassageText, indexed};
 use super::notes::{ReadingNotes, lacks_letter_of, lacks_line_of};
@@ -25,7 +24,7 @@ use super::record::{
 use super::reindexing::renew_terms;
 use super::view::DocumentsView;
 use troupe_multimodal::embedding::Embedder;
-use troupe_multimodal::vision::PictureAnalysis;
+use troupe_multimodal::vision::{PictureAnalysis, VisionError};
 use troupe_reading::{Kind, Part, ReadError, is_unicode};
 use troupe_runtime::Deadline;
 
@@ -36,7 +35,7 @@ const PROGRESS_INTERVAL: Duration = Duration::from_millis(1_000);
 
 /// Recognises the text and content of a picture, or returns the reason for a failure.
 pub type ReadPicture =
-    Arc<dyn Fn(Bytes) -> BoxFuture<'static, Result<PictureAnalysis, String>> + Send + Sync>;
+    Arc<dyn Fn(Bytes) -> BoxFuture<'static, Result<PictureAnalysis, VisionError>> + Send + Sync>;
 
 /// The dependencies for reading documents. Cheap to clone.
 #[derive(Clone)]
@@ -227,11 +226,10 @@ impl ProcessingJob<'_> {
             .map_err(DocumentError::from)?;
         let mut text = DocumentText::default();
         let mut pages = 0;
-        let mut unseen = String::new();
+        let mut no_text = NoText::default();
         let mut look = None;
         let mut encoding = None;
         let mut notes = ReadingNotes::default();
-        let mut refusal = None;
         while let Some(part) = reading.next().await.map_err(DocumentError::from)? {
             notes.omissions.follow(&part);
             match part {
@@ -245,18 +243,15 @@ impl ProcessingJob<'_> {
                 Part::Picture(picture) => match (self.tools.read_picture)(picture.into()).await {
                     Ok(seen) => {
                         let said = seen.describe();
-                        if said.is_empty() && unseen.is_empty() {
-                            unseen = format!(", and {NOTHING_RECOGNISED}");
-                        }
+                        no_text.has_blank_image |= said.is_empty();
                         text.text.push_str(&said);
                         text.text.push('\n');
                         // Only a document that is a picture has features of its own.
                         look = if kind == Kind::Picture { seen.look } else { None };
                     }
-                    Err(reason) => {
-                        unseen = format!(", and its images could not be read ({reason})");
-                        notes.omissions.add(&format!("images ({reason})"));
-                        refusal = Some(reason);
+                    Err(error) => {
+                        notes.omissions.add(&format!("images ({error})"));
+                        no_text.image_error = Some(error);
                     }
                 },
                 Part::Encoding(name) if record.media_type.starts_with("text/") => encoding = Some(name),
@@ -274,17 +269,13 @@ impl ProcessingJob<'_> {
             }
         }
         if !text.text.chars().any(char::is_alphanumeric) && look.is_none() {
-            if let Some(unread) = notes.unread()
-                && refusal.is_none()
-            {
-                unseen = format!("{unseen}. Not read: {unread}");
-            }
-            return Err(DocumentError::NoText(unseen).into());
+            no_text.unread_parts = notes.unread();
+            return Err(DocumentError::NoText(Box::new(no_text)).into());
         }
         let guess = encoding
             .as_deref()
             .filter(|name| !is_unicode(name) && record.encoding().is_none());
-        self.check_against_earlier_text(&text.text, refusal, guess)
+        self.check_against_earlier_text(&text.text, no_text.image_error, guess)
             .await?;
         if kind == Kind::Pdf && pdf_end::is_missing(file).await {
             // An earlier version is better than a part of this one.
@@ -307,7 +298,7 @@ impl ProcessingJob<'_> {
     async fn check_against_earlier_text(
         &self,
         text: &str,
-        image_refusal: Option<String>,
+        image_refusal: Option<VisionError>,
         guessed_encoding: Option<&str>,
     ) -> Result<(), DocumentError> {
         if image_refusal.is_none() && guessed_encoding.is_none() {

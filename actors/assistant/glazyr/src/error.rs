@@ -1,6 +1,6 @@
 //! Errors of reading a screen or accepting a picture of one.
 
-use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::error::{Code, Coded, ProblemReason};
 use troupe_runtime::AskError;
 use troupe_store::{StoreError, WriteError};
 
@@ -70,6 +70,16 @@ impl Coded for GlazyrError {
             Self::Ask(error) => error.code(),
             Self::Store(error) => error.code(),
             Self::Write(error) => error.code(),
+        }
+    }
+
+    fn problem_reason(&self) -> Option<ProblemReason> {
+        match self {
+            Self::Source {
+                error: SourceError::Unread(error),
+                ..
+            } => error.models.problem_reason(),
+            _ => None,
         }
     }
 }

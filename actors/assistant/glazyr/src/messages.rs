@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use troupe_protocol::access::Principal;
-use troupe_protocol::error::{Coded, Problem};
+use troupe_protocol::error::Problem;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::screen::{ScreenContext, ScreenFrame, ScreenSwitch};
 use troupe_runtime::clock;
@@ -310,7 +310,7 @@ impl ScreenReader for GlazyrHandle {
     ) -> BoxFuture<'a, Result<ScreenContext, Problem>> {
         Box::pin(async move {
             let looked = self.look(principal, want, age_max, deadline).await;
-            looked.map_err(|error| Problem::new(error.code(), error.to_string()))
+            looked.map_err(|error| Problem::from(&error))
         })
     }
 }

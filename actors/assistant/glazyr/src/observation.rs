@@ -1,6 +1,9 @@
 //! The observation of a source, before it is redacted, shortened and described in words. Pure.
 
+use std::fmt;
+
 use bytes::Bytes;
+use troupe_multimodal::vision::VisionError;
 use troupe_protocol::screen::ScreenRect;
 
 /// What a source has seen.
@@ -17,9 +20,31 @@ pub struct Observation {
     /// The recognised text of the picture.
     pub ocr: Option<String>,
     /// Why text recognition failed, if it was tried.
-    pub unread: Option<String>,
+    pub unread: Option<Box<RecognitionError>>,
     /// The picture, if one was wanted.
     pub picture: Option<Picture>,
+}
+
+/// Why the text of a picture was not recognised.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RecognitionError {
+    /// The error of the Glazyr runtime, if one was asked first.
+    pub runtime: Option<String>,
+    /// The error of the node's own models.
+    pub models: VisionError,
+}
+
+impl fmt::Display for RecognitionError {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let models = &self.models;
+        match &self.runtime {
+            Some(runtime) => write!(
+                formatter,
+                "{runtime}. The node's own models failed too ({models})"
+            ),
+            None => write!(formatter, "{models}"),
+        }
+    }
 }
 
 /// Something that a source has seen.

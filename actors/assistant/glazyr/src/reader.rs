@@ -14,7 +14,7 @@ use troupe_protocol::screen::ScreenRect;
 use url::Url;
 
 use super::context::truncate;
-use super::observation::{Observation, ObservedPart, Picture};
+use super::observation::{Observation, ObservedPart, Picture, RecognitionError};
 
 /// The runtime's own header for its key.
 const KEY: HeaderName = HeaderName::from_static("x-glazyr-api-key");
@@ -81,10 +81,10 @@ impl PictureReader {
         let read = match self.vision.read(Priority::Live, picture.bytes).await {
             Ok(read) => read,
             Err(error) => {
-                seen.unread = Some(match failed {
-                    Some(failed) => format!("{failed}. The node's own models failed too ({error})"),
-                    None => error.to_string(),
-                });
+                seen.unread = Some(Box::new(RecognitionError {
+                    runtime: failed,
+                    models: error,
+                }));
                 return;
             }
         };

@@ -10,7 +10,7 @@ use troupe_protocol::time::Timestamp;
 use url::Url;
 
 use super::domains::AllowedDomains;
-use super::observation::{Observation, WantedParts};
+use super::observation::{Observation, RecognitionError, WantedParts};
 
 /// What is asked of a source.
 #[derive(Debug, Clone)]
@@ -80,7 +80,7 @@ pub enum SourceError {
     },
     /// The source has only a picture, and text recognition is not available.
     #[error("the text in the screenshot cannot be recognised: {0}")]
-    Unread(String),
+    Unread(Box<RecognitionError>),
     /// The tool that captures the screen reported an error.
     #[error("the tool {tool} of server {server} returned an error: {reason}")]
     ToolFailed {

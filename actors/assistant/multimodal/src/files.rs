@@ -5,6 +5,8 @@ use std::path::{Path, PathBuf};
 
 use troupe_protocol::routing::{ModelState, ModelStatus};
 
+const FETCH: &str = "troupe model fetch";
+
 pub(crate) const WEIGHTS: &str = "model.safetensors";
 pub(crate) const CONFIG: &str = "config.json";
 pub(crate) const TOKENIZER: &str = "tokenizer.json";
@@ -122,8 +124,18 @@ pub const RERANKER: ModelRequirement = ModelRequirement {
 
 /// Missing files of a model, with the folder where they belong.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{0}")]
-pub struct MissingFiles(String);
+#[error(
+    "{job} requires {}. Run `{}`, or set TROUPE_MODELS to the folder with these files. Do this on each node's machine",
+    .parts.join(" and "),
+    .fetch_commands.join("` and `")
+)]
+pub struct MissingFiles {
+    job: &'static str,
+    /// The library and the files that are missing, in words.
+    parts: Vec<String>,
+    /// The commands that download them. The one for the model itself is the last.
+    pub fetch_commands: Vec<String>,
+}
 
 /// A model that is there.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -162,18 +174,17 @@ impl ModelRequirement {
                 let files = folder
                     .is_none()
                     .then(|| format!("{}/{{{}}}", self.folder, self.files.join(",")));
-                let missing: Vec<&str> = library.into_iter().chain(files.as_deref()).collect();
-                let by_name = format!("`troupe model fetch {}`", self.folder);
-                let commands = match (self.on_request && files.is_some(), library) {
-                    (false, _) => "`troupe model fetch`".to_owned(),
-                    (true, None) => by_name,
-                    (true, Some(_)) => format!("`troupe model fetch` and {by_name}"),
+                let by_name = format!("{FETCH} {}", self.folder);
+                let fetch_commands = match (self.on_request && files.is_some(), library) {
+                    (false, _) => vec![FETCH.to_owned()],
+                    (true, None) => vec![by_name],
+                    (true, Some(_)) => vec![FETCH.to_owned(), by_name],
                 };
-                Err(MissingFiles(format!(
-                    "{} requires {}. Run {commands}, or set TROUPE_MODELS to the folder with these files. Do this on each node's machine",
-                    self.job,
-                    missing.join(" and "),
-                )))
+                Err(MissingFiles {
+                    job: self.job,
+                    parts: library.map(str::to_owned).into_iter().chain(files).collect(),
+                    fetch_commands,
+                })
             }
         }
     }
@@ -181,13 +192,14 @@ impl ModelRequirement {
     /// Whether it is there.
     pub fn status(&self, folders: &[PathBuf]) -> ModelStatus {
         match self.find(folders) {
-            Ok(found) => ModelStatus {
-                state: ModelState::Ready,
-                detail: format!("{}: {}", self.job, found.folder.display()),
-            },
+            Ok(found) => ModelStatus::new(
+                ModelState::Ready,
+                format!("{}: {}", self.job, found.folder.display()),
+            ),
             Err(missing) => ModelStatus {
                 state: ModelState::Missing,
                 detail: missing.to_string(),
+                fetch_commands: missing.fetch_commands,
             },
         }
     }
@@ -271,8 +283,11 @@ mod tests {
         ] {
             assert!(missing.detail.contains(part), "{}", missing.detail);
         }
-        let by_name = KOKORO.status(&folders).detail;
-        assert!(by_name.contains("`troupe model fetch kokoro`"), "{by_name}");
+        assert_eq!(missing.fetch_commands, [FETCH]);
+        assert_eq!(
+            KOKORO.status(&folders).fetch_commands,
+            [FETCH, "troupe model fetch kokoro"]
+        );
         std::fs::create_dir(folder.path().join(SILERO.folder)).unwrap();
         std::fs::write(folder.path().join("libonnxruntime.so"), b"").unwrap();
         std::fs::write(folder.path().join(SILERO.folder).join(SILERO.files[0]), b"").unwrap();

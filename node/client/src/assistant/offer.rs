@@ -1,9 +1,10 @@
 //! The note that says how to install a model, below a result that its absence has limited.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use troupe_protocol::model::RERANKER_NAME;
 use troupe_protocol::{
     api::NodeStatus,
+    error::ProblemReason,
     model::{ModelFeature, ModelShelf},
     routing::{ModelState, ModelStatus},
     server::name::BUILTIN_SERVER,
@@ -28,7 +29,8 @@ impl ModelWork {
         let list = |name: &str| turn[name].as_array().into_iter().flatten();
         let has_called =
             |tool: &str| list("calls").any(|call| call["server"] == BUILTIN_SERVER && call["tool"] == tool);
-        if blames_image_model(&turn.to_string()) {
+        let lacks_model = turn["problem"]["reason"] == json!(ProblemReason::ImageModelMissing);
+        if lacks_model || turn["screen"]["unread"].is_string() {
             Some(Self::Images)
         } else if has_called("search_documents") {
             Some(Self::DocumentSearch)
@@ -38,15 +40,12 @@ impl ModelWork {
     }
 }
 
-/// Whether a text gives the missing model for images as a reason. Errors of documents and screens have no code for this reason.
-pub fn blames_image_model(text: &str) -> bool {
-    text.contains("the model that reads text in images is not installed")
-}
-
-/// The commands that install a missing model, which its detail quotes. Some models are downloaded only by name.
-pub fn commands_in(detail: &str) -> impl Iterator<Item = &str> {
-    let quoted = detail.split('`').skip(1).step_by(2);
-    quoted.filter(|text| text.starts_with(FETCH))
+/// The commands that install a missing model. A node of release 0.6 names none.
+pub fn fetch_commands(model: &ModelStatus) -> Vec<&str> {
+    match model.fetch_commands.as_slice() {
+        [] => vec![FETCH],
+        commands => commands.iter().map(String::as_str).collect(),
+    }
 }
 
 /// Prints the note if the node lacks a model for this work. The role `user` may not read the status, and gets no note.
@@ -61,7 +60,8 @@ pub async fn note(client: &Client, work: ModelWork, output: Output) {
 async fn describe(client: &Client, work: ModelWork) -> Option<String> {
     let status: NodeStatus = serde_json::from_value(client.get(&["status"], &[]).await.ok()?).ok()?;
     let install = |model: &ModelStatus| {
-        let commands: Vec<String> = commands_in(&model.detail)
+        let commands: Vec<String> = fetch_commands(model)
+            .into_iter()
             .map(|line| format!("`{line}`"))
             .collect();
         (model.state == ModelState::Missing).then(|| install_commands(work, &commands.join(" and ")))

@@ -4,6 +4,7 @@ use std::{fmt::Write, process::ExitCode};
 
 use clap::{Args, ValueEnum};
 use serde_json::{Value, json};
+use troupe_protocol::error::ProblemReason;
 use troupe_protocol::screen::{ScreenContext, ScreenSwitch};
 
 use super::offer::{self, ModelWork};
@@ -54,7 +55,12 @@ pub async fn run(client: &Client, args: ScreenArgs, output: Output) -> Result<Ex
             let age = [("max_age_ms", AGE_MS_DEFAULT.to_string())];
             let query = if args.known { &age[..0] } else { &age[..] };
             let context = client.get(&["screen"], query).await;
-            if offer::blames_image_model(&format!("{context:?}")) {
+            let has_unread_image = match &context {
+                Ok(context) => context["unread"].is_string(),
+                Err(CliError::Problem(problem)) => problem.has_reason(ProblemReason::ImageModelMissing),
+                Err(_) => false,
+            };
+            if has_unread_image {
                 offer::note(client, ModelWork::Images, output).await;
             }
             output.show(context?, |context: ScreenContext| describe(&context))?;

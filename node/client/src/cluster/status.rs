@@ -12,7 +12,7 @@ use troupe_protocol::{
 };
 
 use super::node;
-use crate::assistant::offer::{FETCH, commands_in};
+use crate::assistant::offer::fetch_commands;
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::{Output, counted, duration, in_one_line};
@@ -172,13 +172,10 @@ fn missing_models(models: &[(&str, &ModelStatus)]) -> Option<String> {
     if missing.is_empty() {
         return None;
     }
-    let mut commands: BTreeSet<&str> = missing
+    let commands: BTreeSet<&str> = missing
         .iter()
-        .flat_map(|(_, model)| commands_in(&model.detail))
+        .flat_map(|(_, model)| fetch_commands(model))
         .collect();
-    if commands.is_empty() {
-        commands.insert(FETCH);
-    }
     let commands: Vec<String> = commands.iter().map(|command| format!("\"{command}\"")).collect();
     let mut purposes = String::new();
     if missing.len() < models.len() {
@@ -223,19 +220,13 @@ mod tests {
 
     #[test]
     fn missing_models_are_one_line_with_the_command() {
-        let model = |state, detail: &str| ModelStatus {
-            state,
-            detail: detail.to_owned(),
+        let missing = |command: &str| ModelStatus {
+            fetch_commands: vec![command.to_owned()],
+            ..ModelStatus::new(ModelState::Missing, String::new())
         };
-        let usual = model(
-            ModelState::Missing,
-            "x requires a/{b,c}. Run `troupe model fetch`, or set TROUPE_MODELS to the folder with these files",
-        );
-        let named = model(
-            ModelState::Missing,
-            "y requires e. Run `troupe model fetch kokoro`, or set TROUPE_MODELS to the folder with these files",
-        );
-        let ready = model(ModelState::Ready, "z: /d");
+        let usual = missing("troupe model fetch");
+        let named = missing("troupe model fetch kokoro");
+        let ready = ModelStatus::new(ModelState::Ready, "z: /d".to_owned());
         assert_eq!(missing_models(&[("z", &ready)]), None);
         assert_eq!(
             missing_models(&[("w", &usual), ("z", &ready), ("x", &usual)]).as_deref(),

@@ -145,7 +145,7 @@ export class OpenConversation {
     try {
       await post(path`/conversations/${this.id}/messages`, request);
     } catch (error) {
-      const isZoneUnknown = time_zone !== undefined && error instanceof ProblemError && error.status === 400 && error.message.includes("time_zone");
+      const isZoneUnknown = time_zone !== undefined && error instanceof ProblemError && error.reason?.kind === "unknown_time_zone";
       if (!isZoneUnknown) throw error;
       await this.#send(message);
     }

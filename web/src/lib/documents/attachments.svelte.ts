@@ -1,5 +1,6 @@
 // Attachments of the next question: files with their progress, and a screenshot.
 import { ProblemError, wasAborted } from "$lib/api";
+import { lacksImageModel } from "$lib/models";
 import { plural } from "$lib/format";
 import { type ScreenShot, sendScreenShot } from "$lib/screen";
 import { toasts } from "$lib/toasts.svelte";
@@ -17,6 +18,8 @@ export type GivenFile = {
   progress: number;
   id: string | null;
   problem: string | null;
+  /** Whether the file was not read because the model for images is missing. */
+  needsImageModel?: boolean;
   /** What was not read, and what is wrong with the file. */
   notes: string[];
   /** The upload, if it was refused because another document has its name. */
@@ -101,7 +104,7 @@ export class Attachments {
     try {
       let read = await upload(file, (progress) => this.#change(key, { progress }), giving.signal, options);
       for (;;) {
-        this.#change(key, { id: read.id, stage: read.status, progress: read.progress, problem: read.problem?.detail ?? null, notes: read.notes ?? [] });
+        this.#change(key, { id: read.id, stage: read.status, progress: read.progress, problem: read.problem?.detail ?? null, needsImageModel: lacksImageModel(read.problem), notes: read.notes ?? [] });
         if (read.status === "ready" || read.status === "failed") break;
         await new Promise((resolve) => setTimeout(resolve, LOOK_EVERY_MS));
         if (giving.signal.aborted) break;

@@ -4,7 +4,6 @@
   import X from "@lucide/svelte/icons/x";
   import type { Attachments, GivenFile } from "$lib/documents/attachments.svelte";
   import { moment, percent } from "$lib/format";
-  import { blamesImageModel } from "$lib/models";
   import ModelOffer from "./ModelOffer.svelte";
 
   let { attachments, onreplace }: { attachments: Attachments; onreplace?: (key: number) => void } = $props();
@@ -49,5 +48,5 @@
   {#each attachments.items as { key, name, notes } (key)}
     {#if notes.length > 0}<p class="text-muted px-1 pb-2 text-xs" role="status"><bdi>{name}</bdi>: {notes.join(" ")}</p>{/if}
   {/each}
-  {#if attachments.items.some(({ problem }) => blamesImageModel(problem))}<div class="px-1 pb-2"><ModelOffer feature="images" /></div>{/if}
+  {#if attachments.items.some(({ needsImageModel }) => needsImageModel)}<div class="px-1 pb-2"><ModelOffer feature="images" /></div>{/if}
 {/if}

@@ -16,7 +16,7 @@ use troupe_protocol::time::Timestamp;
 use troupe_reading::{Kind, is_unicode};
 use troupe_store::BlobId;
 
-use crate::error::DocumentError;
+use crate::error::{DocumentError, reason_in_earlier_record};
 
 pub use collection::{CollectionRecord, CollectionRight};
 pub use sync::SyncRecord;
@@ -135,6 +135,18 @@ impl ProcessingStage {
             problem,
             text_version,
         }
+    }
+
+    /// Why the file cannot be read.
+    pub fn problem(&self) -> Option<Problem> {
+        let Self::Failed { problem, .. } = self else {
+            return None;
+        };
+        let reason = problem.reason.clone();
+        Some(Problem {
+            reason: reason.or_else(|| reason_in_earlier_record(problem).map(Box::new)),
+            ..problem.clone()
+        })
     }
 }
 
@@ -367,10 +379,7 @@ impl DocumentRecord {
             ProcessingStage::Ready(_) => (DocumentStatus::Ready, 1.0),
             ProcessingStage::Failed { .. } => (DocumentStatus::Failed, 1.0),
         };
-        let problem = match &self.stage {
-            ProcessingStage::Failed { problem, .. } => Some(problem.clone()),
-            _ => None,
-        };
+        let problem = self.stage.problem();
         Document {
             id: self.id,
             name: self.name.clone(),

@@ -120,7 +120,9 @@ pub fn of(seen: Observation, capture: Capture) -> ScreenContext {
         tree,
         text,
         ocr,
-        unread: seen.unread.map(|reason| truncate(&reason, TITLE_CHARS_MAX)),
+        unread: seen
+            .unread
+            .map(|error| truncate(&error.to_string(), TITLE_CHARS_MAX)),
         summary_text: String::new(),
         truncated,
     };
@@ -285,7 +287,10 @@ mod tests {
             parts,
             viewport: Some((800, 600)),
             ocr: Some(long.clone()),
-            unread: Some(long.clone()),
+            unread: Some(Box::new(crate::observation::RecognitionError {
+                runtime: None,
+                models: troupe_multimodal::vision::VisionError::Unreadable(long.clone()),
+            })),
             picture: None,
         };
         let context = of(seen, capture());

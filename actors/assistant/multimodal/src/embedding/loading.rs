@@ -5,7 +5,7 @@
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
-use troupe_protocol::routing::ModelState;
+use troupe_protocol::routing::{ModelState, ModelStatus};
 
 use super::StatusPublisher;
 use super::model::{EmbeddingModel, OwnModel};
@@ -47,7 +47,11 @@ impl<'a> ModelLoader<'a> {
             Err(missing) => {
                 self.previous.clear();
                 self.failed.clear();
-                self.publish_problem(ModelState::Missing, &missing);
+                self.publisher.publish_status(ModelStatus {
+                    state: ModelState::Missing,
+                    detail: describe_problem(&missing),
+                    fetch_commands: missing.fetch_commands,
+                });
                 return None;
             }
         };
@@ -70,16 +74,16 @@ impl<'a> ModelLoader<'a> {
             }
             Err(error) => {
                 self.failed = versions;
-                self.publish_problem(ModelState::Failed, &error);
+                self.publisher
+                    .publish(ModelState::Failed, describe_problem(&error));
                 None
             }
         }
     }
+}
 
-    fn publish_problem(&self, state: ModelState, reason: &dyn std::fmt::Display) {
-        let detail = format!("{reason}. Until the model is available, only keyword search works");
-        self.publisher.publish(state, detail);
-    }
+fn describe_problem(reason: &dyn std::fmt::Display) -> String {
+    format!("{reason}. Until the model is available, only keyword search works")
 }
 
 fn file_versions(model: OwnModel, found: &InstalledModel) -> Vec<FileVersion> {

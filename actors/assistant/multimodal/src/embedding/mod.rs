@@ -307,10 +307,10 @@ impl StatusPublisher {
     /// One that has said this, and what handles read.
     fn new(detail: &str) -> (Self, Arc<ArcSwap<ModelStatus>>, watch::Receiver<ModelState>) {
         let (sender, state) = watch::channel(ModelState::Loading);
-        let status = Arc::new(ArcSwap::from_pointee(ModelStatus {
-            state: ModelState::Loading,
-            detail: detail.to_owned(),
-        }));
+        let status = Arc::new(ArcSwap::from_pointee(ModelStatus::new(
+            ModelState::Loading,
+            detail.to_owned(),
+        )));
         let publisher = Self {
             status: Arc::clone(&status),
             state: sender,
@@ -323,7 +323,12 @@ impl StatusPublisher {
     }
 
     fn publish(&self, state: ModelState, detail: String) {
-        self.status.store(Arc::new(ModelStatus { state, detail }));
+        self.publish_status(ModelStatus::new(state, detail));
+    }
+
+    fn publish_status(&self, status: ModelStatus) {
+        let state = status.state;
+        self.status.store(Arc::new(status));
         self.state.send_replace(state);
     }
 }

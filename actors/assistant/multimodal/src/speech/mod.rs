@@ -273,10 +273,7 @@ impl Speech {
 }
 
 fn by_endpoint(model: &str) -> ModelStatus {
-    ModelStatus {
-        state: ModelState::Ready,
-        detail: format!("{model} of the configured endpoint"),
-    }
+    ModelStatus::new(ModelState::Ready, format!("{model} of the configured endpoint"))
 }
 
 #[cfg(test)]

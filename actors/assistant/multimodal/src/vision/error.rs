@@ -1,6 +1,6 @@
 //! Why a picture was not read.
 
-use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::error::{Code, Coded, ProblemReason};
 
 use crate::endpoint::EndpointError;
 use crate::files::MissingFiles;
@@ -43,5 +43,9 @@ impl Coded for VisionError {
             Self::Work(WorkError::Overloaded(_)) => Code::TooManyRequests,
             Self::Work(WorkError::Model(_)) => Code::Internal,
         }
+    }
+
+    fn problem_reason(&self) -> Option<ProblemReason> {
+        matches!(self, Self::Missing(_)).then_some(ProblemReason::ImageModelMissing)
     }
 }

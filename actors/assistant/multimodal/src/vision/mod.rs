@@ -164,10 +164,10 @@ impl Vision {
     pub fn reads(&self) -> ModelStatus {
         let embedded = self.embedded.reads();
         match &self.endpoint {
-            Some(endpoint) if endpoint.reads() || embedded.state != ModelState::Ready => ModelStatus {
-                state: ModelState::Ready,
-                detail: format!("{} of the configured endpoint", endpoint.model()),
-            },
+            Some(endpoint) if endpoint.reads() || embedded.state != ModelState::Ready => {
+                let detail = format!("{} of the configured endpoint", endpoint.model());
+                ModelStatus::new(ModelState::Ready, detail)
+            }
             _ => embedded,
         }
     }

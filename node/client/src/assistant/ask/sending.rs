@@ -5,8 +5,7 @@ use std::time::Duration;
 use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 use tokio::time::sleep;
-use troupe_protocol::error::Code;
-use troupe_protocol::id::ConversationId;
+use troupe_protocol::error::ProblemReason;
 
 use crate::client::Client;
 use crate::error::CliError;
@@ -20,10 +19,7 @@ pub async fn send_with_time_zone(client: &Client, body: &Value, output: Output) 
     let mut with_zone = body.clone();
     with_zone["client"] = json!({ "time_zone": TimeZone::system().iana_name() });
     match send(client, &with_zone, output).await {
-        // The node may not know the zone. No turn has begun.
-        Err(CliError::Problem(problem))
-            if problem.code == Code::InvalidField.to_string() && problem.detail.contains("`client") =>
-        {
+        Err(CliError::Problem(problem)) if problem.has_reason(ProblemReason::UnknownTimeZone) => {
             send(client, body, output).await
         }
         answer => answer,
@@ -33,14 +29,13 @@ pub async fn send_with_time_zone(client: &Client, body: &Value, output: Output) 
 /// The answer to a message. The node's limits end the turn, and with it the wait.
 pub async fn send(client: &Client, body: &Value, output: Output) -> Result<Value, CliError> {
     let problem = match client.post_call(&["ask"], body).await {
-        Err(CliError::Problem(problem)) if problem.code == Code::DeadlineExceeded.to_string() => problem,
+        Err(CliError::Problem(problem)) => problem,
         answer => return answer,
     };
-    let mut words = problem.detail.split([' ', '/']);
-    let Some(id) = words.find_map(|word| word.parse::<ConversationId>().ok()) else {
+    let Some(ProblemReason::TurnContinues { conversation_id }) = problem.reason.as_deref() else {
         return Err(CliError::Problem(problem));
     };
-    let id = id.to_string();
+    let id = conversation_id.to_string();
     output.note(&format!("Still waiting for the answer in conversation {id} …"));
     loop {
         let conversation = client.get(&["conversations", &id], &[]).await?;

@@ -5,9 +5,9 @@ use std::{path::Path, time::Duration};
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 use troupe_protocol::document::{Document, DocumentId};
+use troupe_protocol::error::ProblemReason;
 
 use super::{folder::composed, words::label};
-use crate::assistant::offer;
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::Output;
@@ -27,7 +27,7 @@ pub fn print_notes(document: &Document, output: Output) {
 /// Whether a document has failed for lack of the model for images, as a photo or a scan does.
 pub fn has_unread_images(document: &Document) -> bool {
     let problem = document.problem.as_ref();
-    problem.is_some_and(|problem| offer::blames_image_model(&problem.detail))
+    problem.is_some_and(|problem| problem.has_reason(ProblemReason::ImageModelMissing))
 }
 
 /// Whether the cause is the node or the key, not the file.

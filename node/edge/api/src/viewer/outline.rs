@@ -223,6 +223,7 @@ fn of_problem(problem: Problem) -> Problem {
         correlation_id: problem.correlation_id,
         sandbox_refusal: None,
         requires: None,
+        reason: None,
     }
 }
 

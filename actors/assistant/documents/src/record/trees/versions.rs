@@ -1,11 +1,11 @@
 //! Which version of a path is the present one: the latest upload, or the version before it if that upload cannot be read.
 
-use troupe_protocol::document::{DocumentId, NOTHING_RECOGNISED, StaleReason};
+use troupe_protocol::document::{DocumentId, StaleReason};
+use troupe_protocol::error::ProblemReason;
 use troupe_reading::Kind;
 use troupe_store::{BlobId, RecordBatch, StoreError, WriteError};
 
 use super::DocumentTrees;
-use crate::error::DocumentError;
 use crate::record::{DerivedFiles, DocumentRecord, PathVersion, ProcessingStage};
 
 /// Versions of a document, with the present one. A further version removes the oldest.
@@ -201,11 +201,6 @@ fn has_failed(record: &DocumentRecord) -> bool {
 
 /// Whether a version has failed only because it has no text. Its file is not damaged, and the text before it must not answer.
 fn is_blank(record: &DocumentRecord) -> bool {
-    let ProcessingStage::Failed { problem, .. } = &record.stage else {
-        return false;
-    };
-    // A record keeps only the words of an error. They go on if a part of the file was not read.
-    let endings = [String::new(), format!(", and {NOTHING_RECOGNISED}")];
-    let details = endings.map(|ending| DocumentError::NoText(ending).to_string());
-    record.kind() == Kind::Picture || details.contains(&problem.detail)
+    let problem = record.stage.problem();
+    problem.is_some_and(|problem| record.kind() == Kind::Picture || problem.has_reason(ProblemReason::NoText))
 }

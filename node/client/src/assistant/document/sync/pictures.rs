@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use troupe_protocol::document::{
-    Document, DocumentStatus, NOTHING_RECOGNISED, PICTURE_DIGEST_CHARS, PictureModels, SyncTarget,
-    has_picture_extension,
+    Document, DocumentStatus, PICTURE_DIGEST_CHARS, PictureModels, SyncTarget, has_picture_extension,
 };
+use troupe_protocol::error::{Problem, ProblemReason};
 
 use crate::assistant::document::comparison::ChecksumCache;
 use crate::assistant::document::folder::LocalFolder;
@@ -62,8 +62,8 @@ impl PicturesWithoutText {
     }
 
     /// Remembers a picture that has made no document, unless a fault was the cause: the next sync may succeed.
-    pub fn remember(&mut self, checksum: &str, problem: &str) {
-        if problem.contains(NOTHING_RECOGNISED) {
+    pub fn remember(&mut self, checksum: &str, problem: &Problem) {
+        if problem.has_reason(ProblemReason::NoText) {
             self.digests.insert(digest(checksum).to_owned());
         }
     }
@@ -80,6 +80,8 @@ fn digest(checksum: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
+    use troupe_protocol::error::Code;
+
     use super::*;
     use crate::assistant::document::filter::FileFilter;
 
@@ -113,8 +115,13 @@ mod tests {
 
         let mut first = find(PictureModels::Text, Vec::new());
         assert!(first.skipped.is_empty());
-        first.remember(&checksum("blank.png"), NOTHING_RECOGNISED);
-        first.remember(&checksum("faulty.png"), "its images could not be read");
+        let faulty = Problem::new(Code::DocumentUnreadable, "");
+        let blank = Problem {
+            reason: Some(Box::new(ProblemReason::NoText)),
+            ..faulty.clone()
+        };
+        first.remember(&checksum("blank.png"), &blank);
+        first.remember(&checksum("faulty.png"), &faulty);
         let second = find(PictureModels::Text, first.to_report().unwrap());
         assert_eq!(Vec::from_iter(second.skipped.keys()), ["blank.png"]);
         assert_eq!(second.to_report(), first.to_report());

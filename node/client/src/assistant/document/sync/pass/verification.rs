@@ -76,7 +76,7 @@ impl SyncPass<'_> {
                 }
                 _ if document.replaced_by.is_some() => "another upload has replaced the document".to_owned(),
                 Some(problem) if document.media_type.starts_with("image/") => {
-                    self.outcome.pictures.remember(&document.sha256, &problem.detail);
+                    self.outcome.pictures.remember(&document.sha256, &problem);
                     self.skip_picture(path, problem.detail).await?;
                     continue;
                 }
