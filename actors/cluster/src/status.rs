@@ -222,6 +222,7 @@ mod tests {
             wire_version: 1,
             opened: 1,
             last_error: None,
+            last_error_code: None,
         }
     }
 

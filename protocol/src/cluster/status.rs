@@ -5,6 +5,7 @@ use utoipa::ToSchema;
 
 use super::format::ClusterFormat;
 use super::member::{Epoch, Member, NodeName};
+use crate::error::Code;
 use crate::id::NodeId;
 
 /// The state of a node's replicated log. Positions count entries from 1.
@@ -85,6 +86,16 @@ pub struct LinkStatus {
     pub opened: u32,
     /// Reason why the connection last closed.
     pub last_error: Option<String>,
+    /// Error code of `last_error`, if one of the two nodes has refused the connection.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_error_code: Option<String>,
+}
+
+impl LinkStatus {
+    /// Whether the last connection was refused with this code.
+    pub fn was_refused_with(&self, code: Code) -> bool {
+        self.last_error_code == Some(code.to_string())
+    }
 }
 
 /// A member, with the connection from this node to it.

@@ -9,6 +9,7 @@ use std::time::Duration;
 use serde_json::json;
 use tokio::time::Instant;
 use troupe_protocol::cluster::frame::Hello;
+use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 use troupe_runtime::Tick;
 use troupe_runtime::clock;
@@ -50,6 +51,8 @@ pub(super) enum LinksMessage {
         node: NodeId,
         attempt: u64,
         error: String,
+        /// The code of a refusal.
+        code: Option<Code>,
     },
     /// A node is known to be gone.
     Cut { node: NodeId, reason: String },
@@ -116,11 +119,16 @@ impl LinksActor {
         ctx.spawn("dial", async move {
             let dialled = handshake::dial(&shared, &peer).await;
             if let Err(error) = dialled {
+                let code = match &error {
+                    handshake::HandshakeError::Refused(refusal) => Some(refusal.code),
+                    _ => None,
+                };
                 let error = format!("{}: {error}", peer.address);
                 let failed = || LinksMessage::DialFailed {
                     node: peer.id,
                     attempt,
                     error: error.clone(),
+                    code,
                 };
                 // Without this message, no further attempt follows.
                 mailbox.tell_surely(failed).await;
@@ -189,7 +197,7 @@ impl LinksActor {
         let reason = connection.end_reason().to_owned();
         // Should the node be away, the next attempt to reach it says so.
         tracing::debug!(%node, reason, "link closed");
-        self.note_error(node, reason);
+        self.note_error(node, reason, None);
         if let Some(standing) = self.shared.board.lock().get_mut(&node) {
             standing.down_since = Instant::now();
             standing.silent_since = Some(connection.heard_at());
@@ -209,9 +217,10 @@ impl LinksActor {
     }
 
     /// Keeps why a link is down; of nodes that are no peers nothing is kept.
-    fn note_error(&self, node: NodeId, error: String) {
+    fn note_error(&self, node: NodeId, error: String, code: Option<Code>) {
         if let Some(standing) = self.shared.board.lock().get_mut(&node) {
             standing.last_error = Some(error);
+            standing.last_error_code = code;
         }
     }
 
@@ -295,16 +304,21 @@ impl Actor for LinksActor {
                 if let Err(refusal) = &admitted {
                     tracing::warn!(node = %hello.node, reason = %refusal, "connection from a node refused");
                     let reason = format!("this node refused the connection: {refusal}");
-                    self.note_error(hello.node, reason);
+                    self.note_error(hello.node, reason, Some(refusal.code));
                 }
                 reply.send(admitted);
             }
             LinksMessage::Opened(connection) => self.opened(connection, ctx),
             LinksMessage::Ended(connection) => self.ended(&connection, ctx),
             LinksMessage::DialDue { peer, attempt } => self.dial(peer, attempt, ctx),
-            LinksMessage::DialFailed { node, attempt, error } => {
+            LinksMessage::DialFailed {
+                node,
+                attempt,
+                error,
+                code,
+            } => {
                 self.log_unreachable(node, &error);
-                self.note_error(node, error);
+                self.note_error(node, error, code);
                 let effect = self.state.dial_failed(node, attempt);
                 self.carry_out(effect, ctx);
             }

@@ -161,13 +161,15 @@ impl LinksHandle {
 
     /// Why a running peer is refused because of its release, if there is such a peer. Waits until each peer has been dialled.
     pub async fn incompatible_peer(&self, deadline: Deadline) -> Option<String> {
-        let code = Code::WireVersionUnsupported.to_string();
         loop {
-            let closed = self.status().into_iter().filter(|link| !self.is_up(link.node));
-            let errors: Vec<Option<String>> = closed.map(|link| link.last_error).collect();
-            let refusal = errors.iter().flatten().find(|error| error.contains(&code));
-            if refusal.is_some() || errors.iter().all(Option::is_some) || deadline.is_over() {
-                return refusal.cloned();
+            let mut closed = self.status();
+            closed.retain(|link| !self.is_up(link.node));
+            let refused = closed
+                .iter()
+                .find(|link| link.was_refused_with(Code::WireVersionUnsupported));
+            if refused.is_some() || closed.iter().all(|link| link.last_error.is_some()) || deadline.is_over()
+            {
+                return refused?.last_error.clone();
             }
             tokio::time::sleep(Duration::from_millis(REDIAL_MS_MIN)).await;
         }

@@ -9,6 +9,7 @@ use tokio::sync::{broadcast, mpsc, watch};
 use tokio::time::Instant;
 use troupe_protocol::cluster::frame::Hello;
 use troupe_protocol::cluster::{LinkState, LinkStatus};
+use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 
 use super::actor::LinksMessage;
@@ -47,6 +48,8 @@ pub(super) struct PeerState {
     pub is_connecting: bool,
     pub opened: u32,
     pub last_error: Option<String>,
+    /// The code of `last_error`, if that is a refusal.
+    pub last_error_code: Option<Code>,
     /// When the last connection ended, or the node became a peer.
     pub down_since: Instant,
     /// When the peer last sent something on a connection that has ended.
@@ -60,6 +63,7 @@ impl Default for PeerState {
             is_connecting: false,
             opened: 0,
             last_error: None,
+            last_error_code: None,
             down_since: Instant::now(),
             silent_since: None,
         }
@@ -209,6 +213,7 @@ impl LinkManagerState {
                 wire_version: connection.map_or(0, |connection| connection.agreement().wire_version),
                 opened: standing.opened,
                 last_error: standing.last_error,
+                last_error_code: standing.last_error_code.map(|code| code.to_string()),
             }
         };
         board.into_iter().map(status).collect()
