@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, HashSet};
 use troupe_protocol::document::{Document, SyncTarget};
 use troupe_protocol::error::Code;
 
-use super::folder::{EXCLUDED, LocalFile, LocalFolder};
-use super::plan::{Checksums, SyncPlan};
+use super::folder::{LocalFile, LocalFolder, SkipReason};
+use super::plan::{Checksums, SyncPlan, UnreadReason};
 use super::progress::ProgressNotes;
 
 /// Reasons, by path.
@@ -58,10 +58,13 @@ impl ChecksumCache {
                 Err(error) => failures.insert(path.clone(), error.to_string()),
             };
         }
-        let mut unread = failures.clone();
+        let mut unread = BTreeMap::new();
+        for (path, error) in &failures {
+            unread.insert(path.clone(), UnreadReason::Failed(error.clone()));
+        }
         for (path, reason) in &folder.skipped {
-            if *reason != EXCLUDED {
-                unread.insert(path.clone(), (*reason).to_owned());
+            if *reason != SkipReason::Excluded {
+                unread.insert(path.clone(), UnreadReason::Skipped(*reason));
             }
         }
         let mut plan = SyncPlan::new(&checksums, &unread, &checksums_of(documents));

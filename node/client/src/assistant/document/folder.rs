@@ -16,10 +16,25 @@ use super::filter::FileFilter;
 use crate::error::CliError;
 
 pub(super) const CHANGED: &str = "the file changed while it was read";
-pub(super) const EXCLUDED: &str = "excluded";
-pub(super) const UNSUPPORTED: &str = "unsupported format";
-pub(super) const EMPTY_FOLDER: &str = "empty folder";
-pub(super) const EMPTY_FILE: &str = "empty file";
+
+/// Why a file or subfolder is left out on purpose.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub(super) enum SkipReason {
+    #[error("hidden")]
+    Hidden,
+    #[error("lock file")]
+    LockFile,
+    #[error("excluded")]
+    Excluded,
+    #[error("symbolic link")]
+    SymbolicLink,
+    #[error("unsupported format")]
+    Unsupported,
+    #[error("empty folder")]
+    EmptyFolder,
+    #[error("empty file")]
+    EmptyFile,
+}
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct LocalFile {
@@ -59,7 +74,7 @@ impl LocalFile {
 pub(super) struct LocalFolder {
     pub files: BTreeMap<String, LocalFile>,
     /// Files and subfolders that are left out on purpose, with the reason.
-    pub skipped: BTreeMap<String, &'static str>,
+    pub skipped: BTreeMap<String, SkipReason>,
     /// Files and subfolders that cannot be read, with the reason.
     pub failures: BTreeMap<String, String>,
 }
@@ -67,7 +82,7 @@ pub(super) struct LocalFolder {
 enum FolderEntry {
     File(LocalFile),
     Folder,
-    Skipped(&'static str),
+    Skipped(SkipReason),
 }
 
 impl LocalFolder {
@@ -88,7 +103,11 @@ impl LocalFolder {
         folder.files.retain(|path, _| !folder.failures.contains_key(path));
         if folder.files.is_empty() && folder.failures.is_empty() {
             let mut reason = "has no files in a supported format".to_owned();
-            if folder.skipped.values().any(|reason| *reason == EXCLUDED) {
+            if folder
+                .skipped
+                .values()
+                .any(|reason| *reason == SkipReason::Excluded)
+            {
                 reason += ", apart from what is excluded";
             }
             return Err(failed(reason));
@@ -101,7 +120,7 @@ impl LocalFolder {
         let folders = path.match_indices('/').map(|(end, _)| &path[..end]);
         folders
             .chain([path])
-            .any(|part| self.skipped.get(part) == Some(&EXCLUDED))
+            .any(|part| self.skipped.get(part) == Some(&SkipReason::Excluded))
     }
 
     /// Takes the entries of one folder, and returns its subfolders.
@@ -141,7 +160,7 @@ impl LocalFolder {
             }
         }
         if is_empty {
-            self.skipped.insert(parent.to_owned(), EMPTY_FOLDER);
+            self.skipped.insert(parent.to_owned(), SkipReason::EmptyFolder);
         }
         Ok(subfolders)
     }
@@ -150,22 +169,22 @@ impl LocalFolder {
 fn examine(entry: &DirEntry, path: &str, filter: &FileFilter) -> io::Result<FolderEntry> {
     let name = path.rsplit('/').next().unwrap_or(path);
     if name.starts_with('.') {
-        return Ok(FolderEntry::Skipped("hidden"));
+        return Ok(FolderEntry::Skipped(SkipReason::Hidden));
     }
     if name.starts_with("~$") {
-        return Ok(FolderEntry::Skipped("lock file"));
+        return Ok(FolderEntry::Skipped(SkipReason::LockFile));
     }
     let kind = entry.file_type()?;
     if filter.excludes(path, kind.is_dir()) {
-        return Ok(FolderEntry::Skipped(EXCLUDED));
+        return Ok(FolderEntry::Skipped(SkipReason::Excluded));
     }
     if kind.is_symlink() {
-        return Ok(FolderEntry::Skipped("symbolic link"));
+        return Ok(FolderEntry::Skipped(SkipReason::SymbolicLink));
     }
     // The node reads any text, but the keys, programs and videos in a folder must not be sent to it on trial.
     let is_supported = kind.is_file() && (has_document_extension(name) || filter.includes(path));
     if !is_supported && !kind.is_dir() {
-        return Ok(FolderEntry::Skipped(UNSUPPORTED));
+        return Ok(FolderEntry::Skipped(SkipReason::Unsupported));
     }
     if entry.file_name().to_str().is_none() {
         return Err(io::Error::other("the name is not valid UTF-8; rename it"));
@@ -175,7 +194,7 @@ fn examine(entry: &DirEntry, path: &str, filter: &FileFilter) -> io::Result<Fold
     }
     let file = LocalFile::new(entry.path(), &entry.metadata()?);
     Ok(match file.size_bytes {
-        0 => FolderEntry::Skipped(EMPTY_FILE),
+        0 => FolderEntry::Skipped(SkipReason::EmptyFile),
         _ => FolderEntry::File(file),
     })
 }
@@ -215,14 +234,14 @@ mod tests {
         let skipped = folder
             .skipped
             .iter()
-            .map(|(path, reason)| format!("{path}: {reason}"));
+            .map(|(path, reason)| (path.as_str(), *reason));
         let wanted = [
-            ".git: hidden",
-            "film.mp4: unsupported format",
-            "new.txt: empty file",
-            "share: empty folder",
-            "share/.DS_Store: hidden",
-            "~$d.docx: lock file",
+            (".git", SkipReason::Hidden),
+            ("film.mp4", SkipReason::Unsupported),
+            ("new.txt", SkipReason::EmptyFile),
+            ("share", SkipReason::EmptyFolder),
+            ("share/.DS_Store", SkipReason::Hidden),
+            ("~$d.docx", SkipReason::LockFile),
         ];
         assert_eq!(Vec::from_iter(skipped), wanted);
         assert!(folder.failures.is_empty());

@@ -1,10 +1,26 @@
 //! What makes a collection equal to a folder. Pure.
 
-use super::folder::EMPTY_FOLDER;
 use std::collections::{BTreeMap, BTreeSet};
+
+use super::folder::SkipReason;
 
 /// Checksums of files, by path.
 pub(super) type Checksums = BTreeMap<String, String>;
+
+/// Why a file or subfolder that exists was not read.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(super) enum UnreadReason {
+    #[error(transparent)]
+    Skipped(SkipReason),
+    #[error("{0}")]
+    Failed(String),
+}
+
+impl UnreadReason {
+    pub fn is_empty_folder(&self) -> bool {
+        *self == Self::Skipped(SkipReason::EmptyFolder)
+    }
+}
 
 /// Paths, by what happens to them.
 #[derive(Debug, Default)]
@@ -14,14 +30,14 @@ pub(super) struct SyncPlan {
     pub remove: Vec<String>,
     pub unchanged: Vec<String>,
     /// Documents that stay because their file or one of its folders was not read, with the reason.
-    pub kept: Vec<(String, String)>,
+    pub kept: Vec<(String, UnreadReason)>,
     /// The former path of each document that moves, by its new path.
     pub moves: BTreeMap<String, String>,
 }
 
 impl SyncPlan {
     /// `unread` has the reason for each file and subfolder that exists but was not read.
-    pub fn new(files: &Checksums, unread: &BTreeMap<String, String>, documents: &Checksums) -> Self {
+    pub fn new(files: &Checksums, unread: &BTreeMap<String, UnreadReason>, documents: &Checksums) -> Self {
         let mut plan = Self::default();
         for (path, checksum) in files {
             match documents.get(path) {
@@ -46,7 +62,7 @@ impl SyncPlan {
     /// several files of the same bytes, it would be a guess which went where.
     pub fn find_moves(&mut self, files: &Checksums, documents: &Checksums) {
         // A move often leaves an empty folder behind.
-        let in_empty_folders = self.kept.iter().filter(|(_, reason)| reason == EMPTY_FOLDER);
+        let in_empty_folders = self.kept.iter().filter(|(_, reason)| reason.is_empty_folder());
         let mut vanished: BTreeMap<&String, Vec<&String>> = BTreeMap::new();
         for path in self.remove.iter().chain(in_empty_folders.map(|(path, _)| path)) {
             if let Some(checksum) = documents.get(path) {
@@ -105,9 +121,16 @@ mod tests {
             .collect()
     }
 
+    fn failed(text: &str) -> BTreeMap<String, UnreadReason> {
+        let errors = map(text).into_iter();
+        errors
+            .map(|(path, error)| (path, UnreadReason::Failed(error)))
+            .collect()
+    }
+
     #[test]
     fn only_differences_are_touched() {
-        let plan = SyncPlan::new(&map("a=1 b=2 c=3"), &map(""), &map("a=1 b=1 d=4"));
+        let plan = SyncPlan::new(&map("a=1 b=2 c=3"), &failed(""), &map("a=1 b=1 d=4"));
         assert!(!plan.removes_most());
         assert_eq!(
             [plan.unchanged, plan.replace, plan.add, plan.remove],
@@ -119,17 +142,17 @@ mod tests {
     fn what_was_not_read_is_not_removed() {
         let plan = SyncPlan::new(
             &map(""),
-            &map("a=empty b/c=denied"),
+            &failed("a=empty b/c=denied"),
             &map("a=1 ab=1 b/c/d/e=1 b/cd=1"),
         );
         assert_eq!(plan.remove, ["ab", "b/cd"]);
-        assert_eq!(plan.kept, Vec::from_iter(map("a=empty b/c/d/e=denied")));
+        assert_eq!(plan.kept, Vec::from_iter(failed("a=empty b/c/d/e=denied")));
     }
 
     #[test]
     fn another_folder_is_noticed() {
         let removes_most =
-            |files, documents| SyncPlan::new(&map(files), &map(""), &map(documents)).removes_most();
+            |files, documents| SyncPlan::new(&map(files), &failed(""), &map(documents)).removes_most();
         assert!(removes_most("a=2 x=1 y=1 z=1", "a=1 b=1 c=1"));
         assert!(!removes_most("a=2", "a=1 b=1"));
         assert!(!removes_most("a=1", ""));
@@ -137,7 +160,11 @@ mod tests {
 
     #[test]
     fn only_a_single_pair_with_equal_bytes_is_a_move() {
-        let plan = SyncPlan::new(&map("x=1 y=2 z=2 v=3"), &map("c=denied"), &map("a=1 b=2 c/d=3"));
+        let plan = SyncPlan::new(
+            &map("x=1 y=2 z=2 v=3"),
+            &failed("c=denied"),
+            &map("a=1 b=2 c/d=3"),
+        );
         assert_eq!(plan.moves, map("x=a"));
         assert_eq!(plan.add, ["v", "y", "z"]);
         assert_eq!(plan.remove, ["b"]);

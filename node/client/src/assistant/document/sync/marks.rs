@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use troupe_protocol::document::{Document, DocumentId, StaleDocument, StaleReason};
 
 use crate::assistant::document::comparison::FileFailures;
-use crate::assistant::document::folder::{CHANGED, EMPTY_FILE, EMPTY_FOLDER, LocalFolder};
-use crate::assistant::document::plan::SyncPlan;
+use crate::assistant::document::folder::{LocalFolder, SkipReason};
+use crate::assistant::document::plan::{SyncPlan, UnreadReason};
 
 /// The documents that differ from their files before a sync changes anything, and those that answer again during it.
 pub(super) struct DifferingDocuments(Vec<DifferingDocument>);
@@ -34,10 +34,10 @@ impl DifferingDocuments {
             add(path, StaleReason::EarlierVersion);
         }
         for (path, reason) in &plan.kept {
-            if reason == EMPTY_FOLDER {
-                add(path, StaleReason::FileMissing);
-            } else if reason == EMPTY_FILE {
-                add(path, StaleReason::EarlierVersion);
+            match reason {
+                UnreadReason::Skipped(SkipReason::EmptyFolder) => add(path, StaleReason::FileMissing),
+                UnreadReason::Skipped(SkipReason::EmptyFile) => add(path, StaleReason::EarlierVersion),
+                _ => {}
             }
         }
         Self(differing)
@@ -52,18 +52,17 @@ impl DifferingDocuments {
         });
     }
 
+    /// Takes out a document whose file has returned during the sync.
+    pub fn remove_returned(&mut self, path: &str) {
+        self.0.retain(|document| document.path != path);
+    }
+
     /// Removals come last, so an unfinished sync names every missing file: it may be killed before them.
     pub fn stale(&self, failures: &FileFailures, is_unfinished: bool) -> Vec<StaleDocument> {
         let mut stale = Vec::new();
         for document in &self.0 {
-            let is_stale = match (failures.get(&document.path), document.reason) {
-                // The file has returned during the sync.
-                (Some(failure), StaleReason::FileMissing) => failure != CHANGED,
-                (Some(_), StaleReason::EarlierVersion) => true,
-                (None, StaleReason::FileMissing) => is_unfinished,
-                (None, StaleReason::EarlierVersion) => false,
-            };
-            if is_stale {
+            let is_missing = document.reason == StaleReason::FileMissing;
+            if failures.contains_key(&document.path) || (is_missing && is_unfinished) {
                 stale.push(StaleDocument {
                     id: document.id,
                     reason: document.reason,

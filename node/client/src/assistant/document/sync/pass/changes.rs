@@ -89,6 +89,7 @@ impl SyncPass<'_> {
             self.progress.note("removed", done, paths.len());
             if now.files.contains_key(path) {
                 self.outcome.failures.insert(path.clone(), CHANGED.to_owned());
+                self.outcome.differing.remove_returned(path);
             } else {
                 self.remove_document(path).await?;
             }

@@ -16,8 +16,9 @@ use super::outcome::SyncOutcome;
 use super::pictures::PicturesWithoutText;
 use super::{FolderMirror, failed_versions, is_same_folder};
 use crate::assistant::document::comparison::{ChecksumCache, beyond_limits, by_path};
-use crate::assistant::document::folder::{EMPTY_FOLDER, LocalFile, LocalFolder, UNSUPPORTED, composed};
+use crate::assistant::document::folder::{LocalFile, LocalFolder, SkipReason, composed};
 use crate::assistant::document::list;
+use crate::assistant::document::plan::UnreadReason;
 use crate::assistant::document::progress::ProgressNotes;
 use crate::assistant::document::upload::fails_for_all;
 use crate::error::CliError;
@@ -73,7 +74,7 @@ impl<'a> SyncPass<'a> {
             folder
                 .skipped
                 .iter()
-                .map(|(path, reason)| (path.clone(), (*reason).to_owned())),
+                .map(|(path, reason)| (path.clone(), reason.to_string())),
         );
         let outcome = SyncOutcome {
             plan,
@@ -242,12 +243,12 @@ impl<'a> SyncPass<'a> {
         let is_confirmed = args.yes && self.mirror.is_first;
         let SyncOutcome { plan, failures, .. } = &mut self.outcome;
         for (path, reason) in &plan.kept {
-            if reason == UNSUPPORTED {
+            if *reason == UnreadReason::Skipped(SkipReason::Unsupported) {
                 failures.insert(
                     path.clone(),
                     format!("{reason}; {STAYS} until you name the file with --include or --exclude"),
                 );
-            } else if reason != EMPTY_FOLDER {
+            } else if !reason.is_empty_folder() {
                 failures.insert(
                     path.clone(),
                     format!("{reason}; {STAYS} until you restore or delete the file or folder"),
@@ -270,7 +271,7 @@ impl<'a> SyncPass<'a> {
         let in_empty_folders = plan
             .kept
             .iter()
-            .filter(|(_, reason)| *reason == EMPTY_FOLDER)
+            .filter(|(_, reason)| reason.is_empty_folder())
             .count();
         let reason = format!(
             "the sync would remove {} of {} from {}; if {} is the right folder, run the command again with --yes",
