@@ -50,6 +50,9 @@ pub const ADMIN_KEY_FILE: &str = "admin.key";
 
 /// The end of the error for a change whose response did not arrive.
 const OUTCOME_UNKNOWN: &str = "the outcome is unknown, so check whether the request took effect";
+/// The same for a tool call.
+const CALL_OUTCOME_UNKNOWN: &str = "the outcome is unknown, so check whether the request took effect. A long call may \
+    continue; see `troupe call list --running`";
 
 /// Data folder of the system service.
 const SERVICE_DATA: &str = "/var/lib/troupe";
@@ -211,7 +214,8 @@ impl Client {
         timeout: Duration,
     ) -> Result<Value, CliError> {
         let request = self.authorized(self.http.request(method, self.url(path, query)));
-        self.answer_to(request.json(body).timeout(timeout)).await
+        self.answer_to(request.json(body).timeout(timeout), OUTCOME_UNKNOWN)
+            .await
     }
 
     /// POST of a tool call, whose timeout the node determines.
@@ -221,12 +225,7 @@ impl Client {
         let request = request
             .timeout(CALL_TIMEOUT)
             .header("content-type", "application/json");
-        match self.answer_to(request.body(body)).await {
-            Err(CliError::NoNode(reason)) if reason.ends_with(OUTCOME_UNKNOWN) => Err(CliError::NoNode(
-                format!("{reason}. A long call may continue; see `troupe call list --running`"),
-            )),
-            answer => answer,
-        }
+        self.answer_to(request.body(body), CALL_OUTCOME_UNKNOWN).await
     }
 
     /// POST with a body and a query.
@@ -333,7 +332,7 @@ impl Client {
             .headers(headers)
             .header("content-type", "application/octet-stream")
             .body(reqwest::Body::wrap_stream(ReaderStream::new(source)));
-        self.answer_to(request).await
+        self.answer_to(request, OUTCOME_UNKNOWN).await
     }
 
     /// The URL of the node's MCP endpoint for all servers or for one server, and the key.
@@ -376,10 +375,11 @@ impl Client {
         if let Some(body) = body {
             request = request.header("content-type", "application/json").body(body);
         }
-        self.answer_to(request).await
+        self.answer_to(request, OUTCOME_UNKNOWN).await
     }
 
-    async fn answer_to(&self, request: RequestBuilder) -> Result<Value, CliError> {
+    /// `if_broken` ends the error for a change whose response did not arrive.
+    async fn answer_to(&self, request: RequestBuilder, if_broken: &str) -> Result<Value, CliError> {
         let (http, request) = request.build_split();
         let request = request.map_err(|error| self.unreachable(&error))?;
         let is_change = !request.method().is_safe();
@@ -388,7 +388,7 @@ impl Client {
                 return self.unreachable(&error);
             }
             CliError::NoNode(format!(
-                "the connection to the node at {} broke after the request was sent; {OUTCOME_UNKNOWN}",
+                "the connection to the node at {} broke after the request was sent; {if_broken}",
                 self.base
             ))
         };

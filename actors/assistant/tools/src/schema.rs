@@ -75,12 +75,22 @@ pub fn parameters(input_schema: &Value) -> Vec<Parameter<'_>> {
 
 /// Why arguments are not what the tool's schema wants, one line for each fault; empty when they are.
 pub fn faults(input_schema: &Value, arguments: &Arguments) -> Vec<String> {
-    worded_faults(input_schema, arguments, |error| error.to_string())
+    worded_faults(input_schema, arguments, |error| with_place(error, error))
+}
+
+/// As [`faults`], for the values of a form: a fault of the form as a whole has no place.
+pub fn form_faults(form_schema: &Value, values: &Arguments) -> Vec<String> {
+    worded_faults(form_schema, values, |error| {
+        match error.instance_path().as_str() {
+            "" => error.to_string(),
+            _ => with_place(error, error),
+        }
+    })
 }
 
 /// As [`faults`], but quotes no argument.
 pub fn faults_without_values(input_schema: &Value, arguments: &Arguments) -> Vec<String> {
-    worded_faults(input_schema, arguments, |error| error.masked().to_string())
+    worded_faults(input_schema, arguments, |error| with_place(error, error.masked()))
 }
 
 fn worded_faults(
@@ -97,7 +107,7 @@ fn worded_faults(
     validator
         .iter_errors(&instance)
         .take(FAULTS_MAX)
-        .map(|error| format!("{}: {}", place(&error.instance_path().to_string()), word(&error)))
+        .map(|error| word(&error))
         .collect()
 }
 
@@ -144,6 +154,10 @@ fn validator(input_schema: &Value) -> Option<Arc<Validator>> {
     }
     validators.insert(key, compiled.clone());
     compiled
+}
+
+fn with_place(error: &jsonschema::ValidationError<'_>, fault: impl std::fmt::Display) -> String {
+    format!("{}: {fault}", place(error.instance_path().as_str()))
 }
 
 fn place(path: &str) -> String {

@@ -473,7 +473,8 @@ async fn add(
         .cloned()
         .collect();
     unknown_names::warn_of_tools(client, &name, tools, output).await;
-    note_consequences(client, std::slice::from_ref(&name), installed::notes, output).await;
+    let notes = |detail: &Value| installed::notes(&name, detail);
+    note_consequences(client, std::slice::from_ref(&name), notes, output).await;
     installed::note_proposal(&name, &proposal, output);
     if matches!(ended, Ok(code) if code != ExitCode::SUCCESS) {
         output.note(&format!(
@@ -488,7 +489,7 @@ async fn add(
 pub(super) async fn note_consequences(
     client: &Client,
     names: &[String],
-    notes_of: fn(&Value) -> Vec<String>,
+    notes_of: impl Fn(&Value) -> Vec<String>,
     output: Output,
 ) {
     // An import may have thousands of servers.
@@ -511,10 +512,7 @@ pub(super) async fn note_consequences(
             servers_by_note.entry(note).or_default().push(name);
         }
     }
-    for (mut note, servers) in servers_by_note {
-        if let [name] = servers.as_slice() {
-            note = note.replace("set NAME --allow", &format!("set {name} --allow"));
-        }
+    for (note, servers) in servers_by_note {
         output.note(&format!("{}: {note}", crate::access::listed(&servers)));
     }
     crate::tool_count::note_many_tools(client, output).await;

@@ -23,7 +23,7 @@ impl Issuer {
 fn about_id_token(error: TokenError) -> TokenError {
     match error {
         TokenError::Invalid(reason) | TokenError::Mismatch(reason) => {
-            TokenError::SignInMismatch(reason.replacen("the token", "the ID token", 1))
+            TokenError::SignInMismatch(format!("ID token rejected: {reason}"))
         }
         other => other,
     }

@@ -109,12 +109,10 @@ pub(crate) fn form_asker(log: &StepLog, number: u32, ctx: &Context<ConversationA
 /// Returns what is wrong with the values of a form.
 pub(crate) fn check_values(form_schema: &Value, content: Option<&Value>) -> Result<(), String> {
     let faults = match content {
-        Some(Value::Object(values)) => schema::faults(form_schema, values),
+        Some(Value::Object(values)) => schema::form_faults(form_schema, values),
         Some(_) => return Err("the values must be an object".to_owned()),
-        None => schema::faults(form_schema, &Arguments::new()),
+        None => schema::form_faults(form_schema, &Arguments::new()),
     };
-    let faults = faults.iter().map(|fault| fault.trim_start_matches("arguments: "));
-    let faults: Vec<&str> = faults.collect();
     if faults.is_empty() {
         Ok(())
     } else {

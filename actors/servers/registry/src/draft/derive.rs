@@ -31,14 +31,24 @@ pub(crate) struct DerivedTransport {
     pub transport: Option<DraftTransport>,
     /// Required inputs without a value.
     pub missing: Vec<MissingValue>,
-    /// Remotes and packages that cannot be used: the member, and the reason.
-    pub notes: Vec<String>,
+    pub unusable: Vec<UnusableTransport>,
+}
+
+/// A remote or a package that cannot be used.
+#[derive(Debug, PartialEq, thiserror::Error)]
+#[error("{list}[{index}].{fault}")]
+pub(crate) struct UnusableTransport {
+    /// `remotes` or `packages`.
+    list: &'static str,
+    index: usize,
+    /// The field, and what is wrong with it.
+    pub fault: String,
 }
 
 /// How to reach the server of a manifest. Of several ways the first that lacks no input is taken, else the first.
 pub(crate) fn transport(manifest: &ServerJson, given: &SuppliedValues) -> DerivedTransport {
     let mut ways = Vec::new();
-    let mut notes = Vec::new();
+    let mut unusable = Vec::new();
     // The older transport is for servers that offer no other.
     let (older, current): (Vec<_>, Vec<_>) = manifest
         .remotes
@@ -48,7 +58,11 @@ pub(crate) fn transport(manifest: &ServerJson, given: &SuppliedValues) -> Derive
     let remotes = current.into_iter().chain(older);
     let remotes = remotes.map(|(index, remote)| from_remote(index, remote, given));
     let from_package = |(index, package): (usize, &Package)| {
-        package::transport(package, given).map_err(|fault| format!("packages[{index}].{fault}"))
+        package::transport(package, given).map_err(|fault| UnusableTransport {
+            list: "packages",
+            index,
+            fault,
+        })
     };
     // The settings that a bundle requires are not in the entry: bundles are for servers that offer nothing else.
     let packages = manifest.packages.iter().enumerate();
@@ -61,17 +75,25 @@ pub(crate) fn transport(manifest: &ServerJson, given: &SuppliedValues) -> Derive
     for way in others.into_iter().chain(bundles) {
         match way {
             Ok(way) => ways.push(way),
-            Err(note) => notes.push(note),
+            Err(error) => unusable.push(error),
         }
     }
     let best = ways.iter().position(|way| way.missing.is_empty()).unwrap_or(0);
     let chosen = ways.into_iter().nth(best).unwrap_or_default();
-    DerivedTransport { notes, ..chosen }
+    DerivedTransport { unusable, ..chosen }
 }
 
-fn from_remote(index: usize, remote: &Remote, given: &SuppliedValues) -> Result<DerivedTransport, String> {
+fn from_remote(
+    index: usize,
+    remote: &Remote,
+    given: &SuppliedValues,
+) -> Result<DerivedTransport, UnusableTransport> {
     if remote.kind == TransportKind::Stdio {
-        return Err(format!("remotes[{index}].type must not be `stdio`"));
+        return Err(UnusableTransport {
+            list: "remotes",
+            index,
+            fault: "type must not be `stdio`".to_owned(),
+        });
     }
     let mut inputs = InputResolver::default();
     let url = inline(inputs.filled(&remote.url, &remote.variables, BracePolicy::Variables, "the URL"));
@@ -84,7 +106,7 @@ fn from_remote(index: usize, remote: &Remote, given: &SuppliedValues) -> Result<
     Ok(DerivedTransport {
         transport: Some(transport),
         missing: inputs.missing,
-        notes: Vec::new(),
+        unusable: Vec::new(),
     })
 }
 

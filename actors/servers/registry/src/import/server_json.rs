@@ -294,7 +294,7 @@ pub(super) fn from_manifest(index: usize, manifest: ServerJson, enabled: bool) -
         labels: Vec::new(),
         tool_rules: None,
         originals: Map::new(),
-        notes: derived.notes,
+        notes: derived.unusable.iter().map(ToString::to_string).collect(),
     }
 }
 

@@ -55,14 +55,8 @@ impl Distribution {
         let mut usable = Vec::<Self>::new();
         let mut problems = Vec::new();
         for found in remotes.chain(packages) {
-            let note = derive::transport(&found.manifest, &SuppliedValues::default())
-                .notes
-                .pop();
-            let note = note.map(|note| {
-                note.split_once("].")
-                    .map_or(&*note, |(_, fault)| fault)
-                    .to_owned()
-            });
+            let mut derived = derive::transport(&found.manifest, &SuppliedValues::default());
+            let note = derived.unusable.pop().map(|unusable| unusable.fault);
             match note.or_else(|| found.manifest.packages.first().and_then(why_unpinned)) {
                 Some(problem) => problems.push(format!("{}: {problem}", found.via)),
                 None if usable.iter().any(|known| known.via == found.via) => {}

@@ -165,7 +165,8 @@ pub async fn install(client: &Client, args: InstallArgs, output: Output) -> Resu
     let proposal = server["proposed_permissions"].clone();
     let ended = show_server(client, &name, "installed", server, args.wait, output).await;
     wait_for_tools(client, &name).await;
-    note_consequences(client, std::slice::from_ref(&name), installed::notes, output).await;
+    let notes = |detail: &Value| installed::notes(&name, detail);
+    note_consequences(client, std::slice::from_ref(&name), notes, output).await;
     installed::note_proposal(&name, &proposal, output);
     share.apply(client, vec![name], output).await?;
     ended

@@ -8,8 +8,8 @@ use troupe_protocol::text::escaped;
 
 use crate::output::Output;
 
-/// The notes on a server. Those that several servers share are equal.
-pub fn notes(detail: &Value) -> Vec<String> {
+/// The notes on a server.
+pub fn notes(name: &str, detail: &Value) -> Vec<String> {
     // A built-in recipe names the version, and has the permissions that its server needs.
     let has_recipe = detail["operation"]["origin"]["catalog"] == BUILTIN_CATALOG;
     let mut notes = Vec::new();
@@ -23,10 +23,13 @@ pub fn notes(detail: &Value) -> Vec<String> {
         notes.push(format!("runs in a sandbox with {}", as_options(&sandbox)));
     }
     if !sandbox.allow_read.is_empty() && sandbox.allow_write.is_empty() {
-        notes.push("to allow writing, run `troupe server set NAME --allow-write PATH`".to_owned());
+        notes.push(format!(
+            "to allow writing, run `troupe server set {name} --allow-write PATH`"
+        ));
     }
     if !has_recipe {
         notes.extend(missing_permissions(
+            name,
             &sandbox,
             detail["cannot_allow_hosts"] == true,
         ));
@@ -34,7 +37,7 @@ pub fn notes(detail: &Value) -> Vec<String> {
     notes
 }
 
-/// The same after an import, whose report has named the permissions.
+/// The same after an import, whose report has named the permissions. Notes that several servers share are equal.
 pub fn notes_after_import(detail: &Value) -> Vec<String> {
     let mut notes = Vec::from_iter(package_note(detail));
     if !detail["operation"]["sandbox"].is_null() {
@@ -47,14 +50,16 @@ pub fn notes_after_import(detail: &Value) -> Vec<String> {
     notes
 }
 
-fn missing_permissions(sandbox: &Sandbox, cannot_allow_hosts: bool) -> Option<String> {
+fn missing_permissions(name: &str, sandbox: &Sandbox, cannot_allow_hosts: bool) -> Option<String> {
     let has_folders = !sandbox.allow_read.is_empty() || !sandbox.allow_write.is_empty();
     // With --allow-host, the server would not start.
     if cannot_allow_hosts && sandbox.allow_hosts.is_empty() {
         let folders = if has_folders {
-            ""
+            String::new()
         } else {
-            ". It sees no folder but its private home; to allow one, run `troupe server set NAME --allow-read PATH`"
+            format!(
+                ". It sees no folder but its private home; to allow one, run `troupe server set {name} --allow-read PATH`"
+            )
         };
         return Some(format!(
             "runs in a sandbox without a network, and this node cannot give it one (see `troupe doctor`){folders}"
@@ -70,7 +75,7 @@ fn missing_permissions(sandbox: &Sandbox, cannot_allow_hosts: bool) -> Option<St
         ),
     };
     Some(format!(
-        "{lack}; if it needs more, run `troupe server set NAME {options}`"
+        "{lack}; if it needs more, run `troupe server set {name} {options}`"
     ))
 }
 

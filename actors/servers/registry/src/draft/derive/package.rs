@@ -84,7 +84,7 @@ pub(super) fn transport(package: &Package, given: &SuppliedValues) -> Result<Der
     Ok(DerivedTransport {
         transport: Some(transport),
         missing: inputs.missing,
-        notes: Vec::new(),
+        unusable: Vec::new(),
     })
 }
 

@@ -78,9 +78,11 @@ fn the_reason_for_a_package_that_is_not_started_says_what_to_do() {
     let cargo = package(json!({"registryType": "cargo", "identifier": "b", "version": "1.2.3"}));
     assert_eq!(cargo.transport, None);
     assert!(
-        cargo.notes[0].contains("`cargo install b@1.2.3`, then run `troupe server add"),
+        cargo.unusable[0]
+            .fault
+            .contains("`cargo install b@1.2.3`, then run `troupe server add"),
         "{:?}",
-        cargo.notes
+        cargo.unusable
     );
 }
 
@@ -160,7 +162,7 @@ fn the_first_complete_way_is_taken_and_the_others_say_why_not() {
         ],
     }));
     assert_eq!(command_line(&derived), "npx -y b");
-    assert_eq!(derived.notes.len(), 1, "{:?}", derived.notes);
+    assert_eq!(derived.unusable.len(), 1, "{:?}", derived.unusable);
 }
 
 #[test]
@@ -284,8 +286,9 @@ fn every_member_of_a_package_takes_effect_or_is_named() {
     ] {
         let refused = with(member, value);
         assert_eq!(refused.transport, None);
-        let note = format!("packages[0].{member}");
-        assert!(refused.notes[0].starts_with(&note), "{:?}", refused.notes);
+        let unusable = &refused.unusable[0];
+        assert_eq!((unusable.list, unusable.index), ("packages", 0));
+        assert!(unusable.fault.starts_with(member), "{unusable}");
     }
 }
 
