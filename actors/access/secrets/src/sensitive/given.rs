@@ -30,7 +30,7 @@ impl GivenCredentials {
         let value = value.trim();
         let within = super::find(value, &[SensitiveData::Secret], false);
         for part in within.into_iter().filter_map(|(range, _)| value.get(range)) {
-            self.push(part);
+            self.push(without_scheme(part));
         }
         if is_url(value) {
             self.add_url(value);
@@ -61,11 +61,16 @@ impl GivenCredentials {
         }
     }
 
-    /// Adds those in the user, path and query of a URL.
-    pub fn add_url(&mut self, url: &str) {
+    /// Adds the password in a URL. The path of a service's base URL may have IDs, which its results repeat.
+    pub fn add_url_password(&mut self, url: &str) {
         for found in PASSWORD.iter().flat_map(|pattern| pattern.captures_iter(url)) {
             self.push(&found["value"]);
         }
+    }
+
+    /// Adds those in the user, path and query of a URL.
+    pub fn add_url(&mut self, url: &str) {
+        self.add_url_password(url);
         for found in QUERY.iter().flat_map(|pattern| pattern.captures_iter(url)) {
             if is_credential(&found["name"], &found["value"]) {
                 self.push(&found["value"]);
@@ -158,9 +163,10 @@ fn is_credential(name: &str, value: &str) -> bool {
     if is_path || value.contains(char::is_whitespace) || names_identifier(name) {
         return false;
     }
+    // As in `TOKEN_GITHUB`. A key that announces no credential is one of a project or a table.
+    let is_suspected = names_credential(name) && named::last_word(name) != "key";
     let has_letter_and_digit = value.contains(char::is_alphabetic) && value.contains(char::is_numeric);
-    let is_one_word = value.len() >= RANDOM_BYTES_MIN && value.chars().all(char::is_alphanumeric);
-    looks_random(value) || (names_credential(name) && is_one_word && has_letter_and_digit)
+    looks_random(value) || (is_suspected && has_letter_and_digit && value.len() >= RANDOM_BYTES_MIN)
 }
 
 fn names_identifier(name: &str) -> bool {
@@ -213,6 +219,7 @@ mod tests {
             ("API_KEY", KEY, KEY),
             ("WEATHER", KEY, KEY),
             ("WOLFRAM_APP_ID", "ABCDEF-GHIJ", "ABCDEF-GHIJ"),
+            ("TOKEN_GITHUB", "open-sesame-1", "open-sesame-1"),
             ("MAPS_KEY", "sesame", "sesame"),
             ("GITHUB_PAT", "sesame", "sesame"),
             ("PGPASSWORD", "open sesame", "open sesame"),

@@ -208,7 +208,7 @@ mod tests {
             "a/b%2Bc%20%22%C3%A4%5C",
             "a%252Fb%252Bc%2520%2522%25C3%25A4%255C",
             r#"a\/b+c \"\u00e4\\"#,
-            r"a/b+c &quot;ä\",
+            "a/b+c &quot;ä&#92;",
         ] {
             let text = format!("GET /?q=a%20b&k={form}&page=2");
             assert_eq!(masker.message(&text, []), "GET /?q=a%20b&k=[secret]&page=2");

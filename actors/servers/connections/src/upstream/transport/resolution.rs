@@ -84,6 +84,7 @@ pub(in crate::upstream) async fn resolve(
             ..
         } => {
             let bearer = bearer_unless_given(server, &base_url, &values, bearers, deadline).await?;
+            given.add_url_password(&base_url);
             let access = OpenApiAccess {
                 server: Some(server.to_string()),
                 bearer: bearer.clone().map(|bearer| bearer as Arc<dyn TokenSource>),
