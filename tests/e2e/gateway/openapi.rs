@@ -160,7 +160,10 @@ async fn a_document_is_replicated_with_its_credentials_and_changed() {
         node.api.get("/api/v1/servers/stock").await.ok();
         let asked = call(node, "stock", "stock", json!({ "item": "pears" })).await;
         assert_eq!(asked["asked"], "GET /api/stock/pears");
-        assert_eq!(asked["authorization"], "Bearer planted");
+        assert_eq!(asked["authorization"], "Bearer [secret]");
+        let seen = service.seen.lock().unwrap();
+        let last = seen.iter().rfind(|seen| seen["asked"] == asked["asked"]);
+        assert_eq!(last.unwrap()["authorization"], "Bearer planted");
     }
 
     // A new document does not move the service.

@@ -5,6 +5,7 @@ mod live;
 mod own_calls;
 mod restricted;
 mod routes;
+mod server_credentials;
 mod sharing_advice;
 
 use reqwest::Method;
