@@ -10,6 +10,7 @@ use std::error::Error;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::failure::FailureDetails;
 use crate::id::CorrelationId;
 use crate::sandbox::SandboxRefusal;
 
@@ -650,6 +651,11 @@ pub trait Coded: Error {
         None
     }
 
+    /// The parts of a server's failure, if the error is one.
+    fn failure_details(&self) -> Option<FailureDetails> {
+        None
+    }
+
     /// The missing permission that may have caused the error.
     fn sandbox_refusal(&self) -> Option<&SandboxRefusal> {
         None
@@ -676,6 +682,8 @@ pub struct Problem {
     pub instance: Option<String>,
     /// ID of the request's trace.
     pub correlation_id: Option<CorrelationId>,
+    /// The parts of `detail`, if a server has failed.
+    pub failure: Option<Box<FailureDetails>>,
     /// What the sandbox refused before a server failed its test.
     pub sandbox_refusal: Option<Box<SandboxRefusal>>,
     /// What a person must do before the request can succeed.
@@ -712,6 +720,7 @@ impl Problem {
             code: code.to_string(),
             instance: None,
             correlation_id: None,
+            failure: None,
             sandbox_refusal: None,
             requires: None,
             reason: None,
@@ -728,6 +737,7 @@ impl<E: Coded> From<&E> for Problem {
     fn from(error: &E) -> Self {
         Self {
             requires: error.prerequisite().map(Box::new),
+            failure: error.failure_details().map(Box::new),
             reason: error.problem_reason().map(Box::new),
             ..Self::new(error.code(), error.to_string())
         }

@@ -7,6 +7,7 @@ use utoipa::ToSchema;
 
 use crate::crash_series::CrashSeries;
 use crate::error::Code;
+use crate::failure::{Failure, FailureDetails, sentence};
 use crate::mcp::Era;
 use crate::server_name::ServerName;
 use crate::time::Timestamp;
@@ -72,6 +73,13 @@ pub struct HealthReport {
     pub last_active: Option<Timestamp>,
     /// Last error.
     pub last_error: Option<String>,
+    /// The last error in parts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure: Option<FailureDetails>,
+    /// The last error before it is masked and worded. Only for other nodes; release 0.6 sends `last_error` alone.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(ignore)]
+    pub unmasked_failure: Option<Box<Failure>>,
     /// Stable code of the last error.
     pub last_error_code: Option<String>,
     /// Time of the last error.
@@ -118,6 +126,21 @@ pub struct HealthReport {
 }
 
 impl HealthReport {
+    /// The last error, with all that administrators see. Only nodes have it.
+    pub fn last_failure(&self) -> Option<Failure> {
+        let failure = self.unmasked_failure.as_deref().cloned();
+        failure.or_else(|| self.last_error.as_deref().map(sentence::read))
+    }
+
+    /// Replaces the last error.
+    pub fn set_last_failure(&mut self, failure: Failure, code: Option<Code>, at: Option<Timestamp>) {
+        self.last_error = Some(failure.to_string());
+        self.unmasked_failure = Some(Box::new(failure));
+        self.search_path = None;
+        self.last_error_code = code.map(|code| code.to_string());
+        self.last_error_at = at;
+    }
+
     /// Whether the server is offline, or is reached but rejects one health check after the other.
     pub fn has_outage(&self) -> bool {
         let keeps_rejecting =
@@ -204,6 +227,13 @@ pub struct TestReport {
     pub latency_ms: Option<f64>,
     /// Error, if the test failed.
     pub error: Option<String>,
+    /// The error in parts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure: Option<FailureDetails>,
+    /// The error before it is worded. It stays on the node.
+    #[serde(skip)]
+    #[schema(ignore)]
+    pub unmasked_failure: Option<Box<Failure>>,
     /// Stable code of the error.
     pub error_code: Option<String>,
     /// Last lines of the server's standard error output.
@@ -211,4 +241,18 @@ pub struct TestReport {
     /// Permissions for the paths and URLs of a command that its sandbox lacks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub proposed_permissions: Option<crate::sandbox::Sandbox>,
+}
+
+impl TestReport {
+    /// The report of a test that has failed.
+    #[must_use]
+    pub fn with_failure(self, failure: Failure, code: Code) -> Self {
+        Self {
+            error: Some(failure.to_string()),
+            failure: Some(failure.details()),
+            unmasked_failure: Some(Box::new(failure)),
+            error_code: Some(code.to_string()),
+            ..self
+        }
+    }
 }

@@ -54,6 +54,7 @@ pub mod difference;
 pub mod document;
 pub mod error;
 pub mod event;
+pub mod failure;
 pub mod guard;
 pub mod health;
 pub mod id;

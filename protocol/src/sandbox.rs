@@ -5,10 +5,6 @@ use utoipa::ToSchema;
 
 /// Introduces commands for the node's machine in a message. They can name its paths, so only administrators see them.
 pub const NODE_REMEDIES: &str = ". Remedies on the node: ";
-/// Begins the reason of a start that failed in the installation. The error's code is that of every failed start.
-pub const INSTALLATION_FAILED: &str = "the packages cannot be installed";
-/// The same for a sandbox that cannot be set up.
-pub const SANDBOX_FAILED: &str = "the server cannot start in its sandbox";
 
 /// The permissions of a server in a sandbox, beside system files, its own package and its private home folder.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]

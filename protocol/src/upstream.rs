@@ -9,9 +9,11 @@ use utoipa::ToSchema;
 
 use crate::access::ClearText;
 use crate::crash_series::CrashSeries;
+use crate::failure::{Failure, sentence};
 use crate::id::{CorrelationId, InvalidId, NodeId};
 use crate::mcp::{Era, ListKind};
 use crate::sandbox::SandboxSupport;
+use crate::server::{Audience, Transport};
 use crate::server_name::ServerName;
 use crate::time::Timestamp;
 
@@ -344,6 +346,10 @@ pub enum UpstreamState {
     Waiting {
         /// Reason for the failure.
         reason: String,
+        /// The failure before it is masked and worded. Only for other nodes; release 0.6 sends `reason` alone.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[schema(ignore)]
+        unmasked_failure: Option<Box<Failure>>,
         /// Number of consecutive failed attempts.
         attempts: u32,
         /// Time until the next attempt, in milliseconds.
@@ -363,5 +369,44 @@ mod tests {
         let progress = StartProgress::new(StartStep::InstallingPackages, Timestamp::from_unix_ms(1_000));
         let text = progress.at(Timestamp::from_unix_ms(41_900)).text;
         assert_eq!(text.as_deref(), Some("installing packages, 40 s"));
+    }
+}
+
+impl UpstreamState {
+    /// The state as this audience may see it.
+    #[must_use]
+    pub fn for_audience(mut self, audience: Audience, transport: Option<&Transport>) -> Self {
+        let failure = self.failure();
+        if let (
+            Self::Waiting {
+                reason,
+                unmasked_failure,
+                ..
+            },
+            Some(failure),
+        ) = (&mut self, failure)
+        {
+            *reason = failure.for_audience(audience, transport).to_string();
+            *unmasked_failure = None;
+        }
+        self
+    }
+
+    /// Why the connection waits, with all that administrators see.
+    pub fn failure(&self) -> Option<Failure> {
+        let Self::Waiting {
+            reason,
+            unmasked_failure,
+            ..
+        } = self
+        else {
+            return None;
+        };
+        Some(
+            unmasked_failure
+                .as_deref()
+                .cloned()
+                .unwrap_or_else(|| sentence::read(reason)),
+        )
     }
 }

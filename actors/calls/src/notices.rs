@@ -347,7 +347,7 @@ mod tests {
         upstream
             .send(UpstreamEvent::Down {
                 server: name("a"),
-                reason: "died".to_owned(),
+                reason: "died".into(),
             })
             .unwrap();
         assert_eq!(

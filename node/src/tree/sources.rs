@@ -10,6 +10,7 @@ use troupe_outbound::sources::{
     RegisteredServer, SecretChange, SecretFailure, SecretSource, ServerChange, ServerSource,
 };
 use troupe_outbound::{ConnectOptions, EraPolicy, FilePersistence};
+use troupe_protocol::failure::{Failure, FailureRemedy};
 use troupe_protocol::{
     access::{SecretName, SecretTemplate},
     error::{Code, Coded},
@@ -19,7 +20,7 @@ use troupe_protocol::{
 use troupe_registry::{RegistryEvent, RegistryHandle};
 use troupe_runtime::Deadline;
 use troupe_runtime::blocking;
-use troupe_secrets::vault::VaultHandle;
+use troupe_secrets::vault::{VaultError, VaultHandle};
 
 /// Timeout for reading a login from the vault.
 const LOGIN_READ_TIMEOUT: Duration = Duration::from_secs(10);
@@ -184,8 +185,7 @@ impl SecretSource for StoredSecrets {
             if template.secrets().iter().any(is_of_account) {
                 return Err(SecretFailure {
                     code: Code::AccountNeeded,
-                    reason: "the server requires your own account; run `troupe account connect NAME`"
-                        .to_owned(),
+                    reason: "the server requires your own account; run `troupe account connect NAME`".into(),
                 });
             }
             self.resolve_for_account(template, deadline).await
@@ -210,7 +210,17 @@ impl SecretSource for StoredSecrets {
     ) -> BoxFuture<'a, Result<SecretString, SecretFailure>> {
         Box::pin(async move {
             let resolved = self.vault.resolve_for(template, "servers", deadline).await;
-            resolved.map_err(|error| failure(&error))
+            resolved.map_err(|error| match &error {
+                VaultError::NotFound { name } => SecretFailure {
+                    code: error.code(),
+                    reason: Failure::described(format!("secret `{name}` does not exist"))
+                        .with_remedy(FailureRemedy::SetSecret {
+                            name: name.to_string(),
+                        })
+                        .into(),
+                },
+                error => failure(error),
+            })
         })
     }
 
@@ -299,6 +309,6 @@ fn login_secret(server: &ServerName) -> Result<SecretName, SecretFailure> {
 fn failure(error: &impl Coded) -> SecretFailure {
     SecretFailure {
         code: error.code(),
-        reason: error.to_string(),
+        reason: Failure::described(error.to_string()).into(),
     }
 }

@@ -9,47 +9,13 @@ use super::manifest::{Argument, Input, KeyValueInput, ServerJson};
 use super::manifest::{META_IMPORTED_FILE, META_IMPORTED_PACKAGE, META_IMPORTED_VALUES};
 use super::operation::{OpenApiDocument, Transport};
 use crate::access::{Principal, Role, TemplatePart};
-use crate::sandbox::NODE_REMEDIES;
-
-/// Advice after a server has rejected the credentials.
-pub const SET_CREDENTIALS: &str = "replace the secret with the credentials, or add the header \"Authorization: Bearer KEY\" if there is none";
-/// Advice after a server has redirected a request.
-pub const SET_URL: &str = "set this URL with `troupe server set`";
-/// Introduces the command that moves a server whose node is away. It ends the message.
-pub const START_OR_MOVE: &str = ". Start that node, or run ";
-/// Advice that only administrators can follow, and its replacement for other users.
-const ADVICE: [(&str, &str); 2] = [
-    (SET_CREDENTIALS, "ask an administrator to set the credentials"),
-    (SET_URL, "ask an administrator to set this URL"),
-];
-
-/// Introduces the last output of a process that has had calls. That output can quote any caller's data.
-pub const OUTPUT_AFTER_CALLS: &str = " (last output, after calls: ";
 
 /// Replacement for text that only administrators can see.
 const HIDDEN: &str = "[hidden]";
 /// Minimum length of hidden text. Shorter parts of arguments and addresses are often ordinary words.
 const HIDDEN_CHARS_MIN: usize = 6;
-/// Words in Troupe's own messages. They stay visible even if they are arguments.
-const PLAIN_WORDS: &[&str] = &[
-    "Authorization",
-    "Bearer",
-    "address",
-    "administrator",
-    "answer",
-    "cannot",
-    "command",
-    "connection",
-    "credentials",
-    "during",
-    "reached",
-    "request",
-    "server",
-    "servers",
-    "status",
-    "timeout",
-    "tools/call",
-];
+/// The scheme of a header's credentials, which servers name when they reject them.
+const BEARER: &str = "Bearer";
 
 /// Readers of a description of a server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -93,17 +59,13 @@ impl Audience {
         }
     }
 
-    /// A message about a server, or from a server. Only administrators see parts of its arguments and address.
-    pub fn message(self, text: &str, transport: Option<&Transport>) -> String {
-        self.messages(transport).of(text)
-    }
-
-    /// Converts many messages like [`message`](Self::message).
-    pub fn messages(self, transport: Option<&Transport>) -> Messages {
-        match self {
-            Self::Administrators => Messages::Whole,
-            Self::Others => Messages::Without(transport.map(private_pieces).unwrap_or_default()),
-        }
+    /// The mask for a server's own text. Only administrators see parts of its arguments and address.
+    pub fn text_mask(self, transport: Option<&Transport>) -> TextMask {
+        let pieces = match (self, transport) {
+            (Self::Others, Some(transport)) => private_pieces(transport),
+            _ => Vec::new(),
+        };
+        TextMask { pieces }
     }
 
     /// The name of a command's program, without its folder.
@@ -128,21 +90,16 @@ impl Audience {
     }
 }
 
-/// Converts messages about one server for one audience.
+/// Hides the private parts of one server's settings in what that server says.
 #[derive(Debug)]
-pub enum Messages {
-    /// Messages stay unchanged.
-    Whole,
-    /// These texts are hidden in messages.
-    Without(Vec<String>),
+pub struct TextMask {
+    /// The longest first: one may be a part of another.
+    pieces: Vec<String>,
 }
 
-impl Messages {
-    /// The message for the audience.
-    pub fn of(&self, text: &str) -> String {
-        let Self::Without(pieces) = self else {
-            return text.to_owned();
-        };
+impl TextMask {
+    /// The text for the audience.
+    pub fn apply(&self, text: &str) -> String {
         let hide = |text: String, piece: &String| {
             if text.contains(piece.as_str()) {
                 text.replace(piece.as_str(), HIDDEN)
@@ -150,18 +107,7 @@ impl Messages {
                 text
             }
         };
-        let advised = |text: String, (advice, for_others): &(&str, &str)| text.replace(advice, for_others);
-        let text = text.split_once(NODE_REMEDIES).map_or(text, |(before, _)| before);
-        let text = match text.split_once(OUTPUT_AFTER_CALLS) {
-            Some((before, _)) => format!("{before} (the server's log has its last output)"),
-            None => text.to_owned(),
-        };
-        let text = match text.split_once(START_OR_MOVE) {
-            Some((before, _)) => format!("{before}. Ask an administrator to start that node"),
-            None => text,
-        };
-        let text = ADVICE.iter().fold(text, advised);
-        pieces.iter().fold(text, hide)
+        self.pieces.iter().fold(text.to_owned(), hide)
     }
 }
 
@@ -265,10 +211,7 @@ fn private_pieces(transport: &Transport) -> Vec<String> {
     {
         pieces.insert(command.as_str());
     }
-    let is_private = |piece: &&str| {
-        let is_plain = PLAIN_WORDS.contains(&piece.trim());
-        piece.chars().count() >= HIDDEN_CHARS_MIN && !is_plain
-    };
+    let is_private = |piece: &&str| piece.chars().count() >= HIDDEN_CHARS_MIN && piece.trim() != BEARER;
     let mut pieces: Vec<String> = pieces.into_iter().filter(is_private).map(str::to_owned).collect();
     pieces.sort_by_key(|piece| std::cmp::Reverse(piece.len()));
     pieces
@@ -384,18 +327,6 @@ mod tests {
     }
 
     #[test]
-    fn only_administrators_get_the_command_that_moves_a_server() {
-        let text =
-            format!("its node is away{START_OR_MOVE}`troupe server move playwright NODE --leave-files`");
-        let transport = stdio(&["@playwright/mcp"]);
-        assert_eq!(Audience::Administrators.message(&text, Some(&transport)), text);
-        assert_eq!(
-            Audience::Others.message(&text, Some(&transport)),
-            "its node is away. Ask an administrator to start that node"
-        );
-    }
-
-    #[test]
     fn others_see_program_or_host_only() {
         let command = stdio(&["VALUE1", "-p", "VALUE2"]);
         let address = http("https://user:VALUE1@host.example:8443/VALUE2/mcp?k=VALUE3#VALUE4");
@@ -418,13 +349,18 @@ mod tests {
         let command = stdio(&["-c", "login --with 'VALUE1'; run", "--pass=p@ss w0rd!"]);
         let said = "server npx ended: bad login VALUE1 in /home/secret-home (p@ss w0rd!, literal-value)";
         assert_eq!(
-            Audience::Others.message(said, Some(&command)),
+            Audience::Others.text_mask(Some(&command)).apply(said),
             "server npx ended: bad login [hidden] in [hidden] ([hidden], [hidden])"
         );
-        assert_eq!(Audience::Administrators.message(said, Some(&command)), said);
+        assert_eq!(
+            Audience::Administrators.text_mask(Some(&command)).apply(said),
+            said
+        );
         let address = http("https://host.example/VALUE2/mcp?key=VALUE%203");
         assert_eq!(
-            Audience::Others.message("no route /VALUE2/mcp on host.example for VALUE 3", Some(&address)),
+            Audience::Others
+                .text_mask(Some(&address))
+                .apply("no route /VALUE2/mcp on host.example for VALUE 3"),
             "no route [hidden] on host.example for [hidden]"
         );
     }
@@ -433,26 +369,8 @@ mod tests {
     fn the_path_of_a_command_is_hidden_as_a_whole() {
         let said = r#"command "/opt/secret-folder/npx" was not found; install npx"#;
         assert_eq!(
-            Audience::Others.message(said, Some(&stdio(&[]))),
+            Audience::Others.text_mask(Some(&stdio(&[]))).apply(said),
             r#"command "[hidden]" was not found; install npx"#
-        );
-    }
-
-    #[test]
-    fn advice_is_for_those_who_can_follow_it() {
-        let header = ("Authorization".to_owned(), SecretTemplate::literal("Bearer "));
-        let transport = Transport::StreamableHttp {
-            url: "https://host.example/mcp".into(),
-            headers: BTreeMap::from([header]),
-        };
-        let message = format!("no Bearer token (HTTP 401); {SET_CREDENTIALS}");
-        assert_eq!(
-            Audience::Others.message(&message, Some(&transport)),
-            "no Bearer token (HTTP 401); ask an administrator to set the credentials"
-        );
-        assert_eq!(
-            Audience::Administrators.message(&message, Some(&transport)),
-            message
         );
     }
 

@@ -137,10 +137,10 @@ impl Coded for GatewayRefusal {
 
 impl GatewayRefusal {
     /// The server says what it may not.
-    pub(super) fn of_protocol(server: &ServerName, reason: &str) -> Self {
+    pub(super) fn of_protocol(server: &ServerName, reason: &'static str) -> Self {
         Self::Upstream(UpstreamError::Protocol {
             server: server.clone(),
-            reason: reason.to_owned(),
+            reason: reason.into(),
         })
     }
 
@@ -362,7 +362,7 @@ mod tests {
             GatewayRefusal::Upstream(UpstreamError::Throttled {
                 server: server.clone(),
                 method: "tools/call".to_owned(),
-                reason: "HTTP 429".to_owned(),
+                reason: "HTTP 429".into(),
                 retry_in_ms: 42_000,
             })
         };
@@ -426,7 +426,7 @@ mod tests {
         let unknown = GatewayRefusal::Upstream(UpstreamError::OutcomeUnknown {
             server: ServerName::new("shop").unwrap(),
             tool: "order".to_owned(),
-            reason: "the node failed".to_owned(),
+            reason: "the node failed".into(),
         });
         let GatewayResponse::Result(result) = unknown.into_tool_answer(&McpEndpoint::Aggregate, Era::Legacy)
         else {

@@ -227,13 +227,11 @@ impl EventsActor {
         };
         let describe = |server: &str, _: Option<&str>, after: Option<&str>| {
             let entry = enabled(server)?;
-            let reason = health
-                .get(&entry.name)
-                .and_then(|report| report.last_error.as_deref());
-            let reason = Audience::Others.message(
-                reason.unwrap_or("no response"),
-                entry.operation.transport.as_ref(),
-            );
+            let failure = health.get(&entry.name).and_then(|report| report.last_failure());
+            let reason = failure
+                .unwrap_or_else(|| "no response".into())
+                .for_audience(Audience::Others, entry.operation.transport.as_ref())
+                .to_string();
             let announcement = match after {
                 Some(_) => (
                     Severity::Warning,

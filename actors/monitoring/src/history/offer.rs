@@ -6,8 +6,8 @@ use std::sync::Arc;
 use troupe_policy::OTHER;
 use troupe_protocol::access::SecretName;
 use troupe_protocol::crash_series::CrashSeries;
+use troupe_protocol::failure::FailureCause;
 use troupe_protocol::health::HealthReport;
-use troupe_protocol::sandbox::{INSTALLATION_FAILED, SANDBOX_FAILED};
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::StartStep;
 
@@ -73,13 +73,11 @@ impl StartObstacle {
                 StartStep::Starting => Self::SlowStart,
             });
         }
-        let error = report.last_error.as_deref()?;
-        if report.failures_in_a_row == 0 {
-            None
-        } else if error.contains(INSTALLATION_FAILED) {
-            Some(Self::Installation)
-        } else {
-            error.contains(SANDBOX_FAILED).then_some(Self::Sandbox)
+        match report.last_failure()?.cause {
+            _ if report.failures_in_a_row == 0 => None,
+            FailureCause::Installation => Some(Self::Installation),
+            FailureCause::Sandbox { .. } | FailureCause::HostsNotEnforceable => Some(Self::Sandbox),
+            _ => None,
         }
     }
 }

@@ -3,15 +3,13 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use troupe_outbound::http_error::HttpError;
 use troupe_policy::OTHER;
 use troupe_protocol::api::{Remedy, RemedyAction, Severity, Warning, WarningCode, WarningScope};
 use troupe_protocol::call_fault::{Fault, UNKNOWN_CLIENT};
 use troupe_protocol::console::Attention;
 use troupe_protocol::error::Code;
+use troupe_protocol::failure::{Failure, FailureCause, FailureRemedy};
 use troupe_protocol::health::{HealthReport, HealthStatus};
-use troupe_protocol::sandbox::NODE_REMEDIES;
-use troupe_protocol::server::audience::Messages;
 use troupe_protocol::text::shortened;
 use troupe_protocol::time::Timestamp;
 
@@ -85,31 +83,27 @@ fn cause_key(cause: RowCause<'_>) -> (CallClass, &str) {
     }
 }
 
-/// The warning about a server whose health checks show an [outage](HealthReport::has_outage).
+/// The warning about a server whose health checks show an [outage](HealthReport::has_outage). `failure` is the
+/// report's last one, as the reader may see it.
 pub fn outage_warning(
     server: &str,
     offer: &ActiveServer,
     report: &HealthReport,
-    messages: &Messages,
+    failure: Option<Failure>,
 ) -> Attention {
-    let error = report.last_error.as_deref().unwrap_or("no response");
-    // A shortened command could not be pasted.
-    let error = error.split_once(NODE_REMEDIES).map_or(error, |(cause, _)| cause);
+    let mut failure = failure.unwrap_or_else(|| "no response".into());
+    failure.remedies.retain(|remedy| !is_replaced_in_warning(remedy));
     let code = report.last_error_code.as_ref().and_then(|code| code.parse().ok());
-    let http_error = if offer.kind == ServerKind::Url {
-        HttpError::find_in(error)
-    } else {
-        None
-    };
-    // The errors of callers end with advice, which the remedy replaces.
-    let reason = match (http_error, code, &offer.missing_secret) {
-        (Some(error), ..) => with_message(
-            &format!("the server returned HTTP {}", error.status),
-            &messages.of(error.body),
+    let http_status = failure.http_status();
+    let reason = match (http_status, code, &offer.missing_secret) {
+        (Some(_), ..) if matches!(failure.cause, FailureCause::Redirect { .. }) => failure.to_string(),
+        (Some(status), ..) => with_message(
+            &format!("the server returned HTTP {status}"),
+            &failure.server_text,
         ),
         (_, Some(Code::UpstreamNeedsLogin), _) => "the server requires a login".to_owned(),
         (_, Some(Code::SecretNotFound), Some(secret)) => format!("the secret {secret} is not set"),
-        _ => messages.of(error),
+        _ => failure.to_string(),
     };
     let (warning_code, title) = match report.status {
         HealthStatus::Offline => (WarningCode::ServersOffline, format!("{server} is offline")),
@@ -127,18 +121,22 @@ pub fn outage_warning(
     .with_title_in_text()
     .with_severity(Severity::Error)
     .with_subject(server)
-    .with_remedy(remedy::for_server(
-        server,
-        offer,
-        code,
-        http_error.map(|error| error.status),
-    ));
+    .with_remedy(remedy::for_server(server, offer, code, http_status));
     warning.waits_for = Some(HEALTH_CHECK.to_owned());
     Attention {
         cause: report.last_error_code.clone(),
         since: report.since,
         ..warning.into()
     }
+}
+
+/// Whether the warning's own remedy takes the place of this one. A shortened command could not be pasted.
+fn is_replaced_in_warning(remedy: &FailureRemedy) -> bool {
+    use FailureRemedy::{Enable, Move, OnNode, SetSecret, SetTransport, SetUrl};
+    matches!(
+        remedy,
+        Enable { .. } | Move { .. } | OnNode { .. } | SetSecret { .. } | SetTransport { .. } | SetUrl
+    )
 }
 
 fn of_failing(

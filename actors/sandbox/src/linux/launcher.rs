@@ -11,7 +11,6 @@ use tempfile::TempPath;
 use tokio::net::{TcpListener, UnixStream};
 use tokio::sync::OnceCell;
 use tokio_util::task::AbortOnDropHandle;
-use troupe_protocol::sandbox::NODE_REMEDIES;
 use troupe_protocol::server::{Sandbox, SandboxSupport};
 use troupe_runtime::blocking;
 
@@ -161,8 +160,9 @@ impl Launcher {
     /// Fails if a restriction cannot be enforced, or a permission cannot be given.
     pub async fn prepare(&self, mut request: LaunchRequest, on_refusal: OnRefusal) -> Result<Launch, String> {
         let support = self.support().await?;
-        if request.install_dir.is_none() {
-            self.check_hosts(&request.allowed).await?;
+        let needs_hosts = request.install_dir.is_none() && !request.allowed.allow_hosts.is_empty();
+        if needs_hosts && !self.can_allow_hosts(support) {
+            return Err("a list of allowed hosts needs user namespaces".to_owned());
         }
         if matches!(request.write_access, WriteAccess::Copies(_)) && !support.has_namespaces {
             return Err("a copy of an allowed path needs user namespaces".to_owned());
@@ -231,17 +231,6 @@ impl Launcher {
     /// Whether a list of allowed hosts can be enforced with these means.
     pub fn can_allow_hosts(&self, support: SandboxSupport) -> bool {
         support.has_namespaces || (self.accepts_proxy && support.landlock_abi >= enter::TCP_ABI)
-    }
-
-    /// Fails, with the remedies, if a program with these permissions cannot get its hosts.
-    pub async fn check_hosts(&self, allowed: &Sandbox) -> Result<(), String> {
-        if allowed.allow_hosts.is_empty() || self.can_allow_hosts(self.support().await?) {
-            return Ok(());
-        }
-        let remedies = self.namespace_remedies().await.unwrap_or_default();
-        Err(format!(
-            "the list of allowed hosts cannot be enforced, because this system does not allow user namespaces{NODE_REMEDIES}{remedies}"
-        ))
     }
 
     /// What an administrator can do if this system has a sandbox, but no namespaces.

@@ -83,7 +83,9 @@ fn no_data_folder(error: std::io::Error) -> CatalogError {
 /// Why a server did not start, without its name.
 pub(super) fn reason_of(error: UpstreamError) -> String {
     match error {
-        UpstreamError::Unreachable { reason, .. } | UpstreamError::Secret { reason, .. } => reason,
+        UpstreamError::Unreachable { reason, .. } | UpstreamError::Secret { reason, .. } => {
+            reason.to_string()
+        }
         error => error.to_string(),
     }
 }

@@ -405,7 +405,8 @@ impl Logins {
         server: &ServerName,
     ) -> Result<ServerLoginState, LoginError> {
         let stored = secrets.login(server).await;
-        let stored = stored.map_err(|SecretFailure { reason, .. }| LoginError::NotRead(reason))?;
+        let stored =
+            stored.map_err(|SecretFailure { reason, .. }| LoginError::NotRead(reason.to_string()))?;
         Ok(stored
             .and_then(|sealed| login::state_of(&sealed))
             .unwrap_or_default())
@@ -419,7 +420,7 @@ impl Logins {
     ) -> Result<(), LoginError> {
         let secrets = self.secrets_of(owner);
         let stored = secrets.store_login(server, login.sealed(), None).await;
-        stored.map_err(|SecretFailure { reason, .. }| LoginError::NotKept(reason))
+        stored.map_err(|SecretFailure { reason, .. }| LoginError::NotKept(reason.to_string()))
     }
 }
 

@@ -88,7 +88,7 @@ impl SecretSource for InMemoryVault {
     ) -> BoxFuture<'a, Result<(), SecretFailure>> {
         let failure = |code| SecretFailure {
             code,
-            reason: "not now".to_owned(),
+            reason: "not now".into(),
         };
         let fails = |failures: usize| failures.checked_sub(1);
         if self

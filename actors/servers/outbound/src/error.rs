@@ -1,36 +1,22 @@
 //! Errors between a caller and a server.
 
+use std::mem::{replace, take};
+
 use serde::{Deserialize, Serialize};
 use troupe_protocol::call_approval::ApprovalId;
 use troupe_protocol::error::Prerequisite;
 use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::failure::{Failure, FailureDetails, sentence};
 use troupe_protocol::long_call::{LongCall, LongCallId};
 use troupe_protocol::server::{Audience, ServerName, Transport};
 use troupe_protocol::time::Timestamp;
 
-use crate::http_error::HttpError;
-use crate::programs::install_hint;
-
 mod words;
 
-pub use words::retry_in;
-use words::{after_loss, after_timeout, in_parentheses};
+pub use words::{command_not_found, retry_in};
 
 /// Placeholder for a PATH that only administrators may see.
 const HIDDEN_SEARCH_PATH: &str = "…";
-
-/// Where a command was searched, and how to install it.
-pub fn on_path(command: &str, path: &str) -> String {
-    let place = match path {
-        "" => return String::new(),
-        HIDDEN_SEARCH_PATH => " on PATH".to_owned(),
-        path => format!(" on PATH ({path})"),
-    };
-    match install_hint(command) {
-        Some(hint) => format!("{place}; {hint}"),
-        None => format!("{place}; install the program, or set its full path"),
-    }
-}
 
 /// A long call that goes on after its caller was answered.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -103,22 +89,17 @@ impl std::fmt::Display for EarlierCall {
 }
 
 /// Why a request got no reply from a server. A JSON-RPC error of the server is a reply.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
+///
+/// It is encoded as release 0.6 reads it, with each failure as a sentence. [`StructuredError`] keeps the fields.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum UpstreamError {
     /// Nothing is registered under this name.
-    #[error("server {0} is not registered; see `troupe server list`")]
     NotFound(ServerName),
     /// The server is registered and disabled.
-    #[error("server {0} is disabled; an administrator can enable the server with `troupe server enable {0}`")]
     Disabled(ServerName),
     /// The server's entry has neither a command nor a URL.
-    #[error(
-        "server {0} has neither a command nor a URL; an administrator can set one with `troupe server set \
-         {0}`"
-    )]
     NoTransport(ServerName),
     /// The command of a stdio server does not exist here.
-    #[error("command {command:?} was not found{}", on_path(command, path))]
     CommandNotFound {
         /// The command as registered.
         command: String,
@@ -126,30 +107,29 @@ pub enum UpstreamError {
         path: String,
     },
     /// The server could not be started or reached, or the handshake failed.
-    #[error("cannot connect to server {server}: {reason}")]
-    Unreachable { server: ServerName, reason: String },
+    Unreachable {
+        server: ServerName,
+        #[serde(with = "sentence")]
+        reason: Box<Failure>,
+    },
     /// A secret that the server needs is not available.
-    #[error("cannot connect to server {server}: {reason}")]
     Secret {
         server: ServerName,
-        reason: String,
+        #[serde(with = "sentence")]
+        reason: Box<Failure>,
         code: Code,
     },
     /// The connection ended while the request was in flight, or a proxy lost it.
-    #[error("server {server} did not complete {method}: {reason}; {}", after_loss(method, *retryable))]
     Died {
         server: ServerName,
         /// The method of the request.
         method: String,
-        reason: String,
+        #[serde(with = "sentence")]
+        reason: Box<Failure>,
         /// Whether a second execution of the request is harmless.
         retryable: bool,
     },
     /// The server sent neither a response nor progress in time. The request was cancelled.
-    #[error(
-        "server {server} did not respond to {method} within {waited_ms} ms{}",
-        after_timeout(method)
-    )]
     DeadlineExceeded {
         server: ServerName,
         /// The method of the request.
@@ -158,88 +138,64 @@ pub enum UpstreamError {
         waited_ms: u64,
     },
     /// Too many requests are in flight, or too many bytes wait to be written.
-    #[error("server {server} is overloaded: {reason}")]
     Overloaded {
         server: ServerName,
         /// The limit that was reached.
         reason: String,
     },
     /// The request was cancelled.
-    #[error("the request {method} to server {server} was cancelled")]
     Cancelled {
         server: ServerName,
         /// The method of the request.
         method: String,
     },
     /// A message exceeds the size limit.
-    #[error(
-        "a message to or from server {server} exceeds {bytes_max} bytes. Request less data, or raise \
-         upstream.message_bytes_max in cluster.toml"
-    )]
     TooLarge { server: ServerName, bytes_max: usize },
     /// The server sent something that is not MCP.
-    #[error("server {server} violated the protocol: {reason}")]
-    Protocol { server: ServerName, reason: String },
+    Protocol {
+        server: ServerName,
+        #[serde(with = "sentence")]
+        reason: Box<Failure>,
+    },
     /// The built-in server has no such tool or list.
-    #[error("server {server} has no tool {tool:?}; see `troupe tool list --server {server}`")]
     ToolNotFound { server: ServerName, tool: String },
     /// The node that runs the server is unreachable, or no node runs it.
-    #[error("server {server} is unavailable: {reason}")]
     NoOwner {
         server: ServerName,
-        reason: String,
+        #[serde(with = "sentence")]
+        reason: Box<Failure>,
         code: Code,
     },
     /// The server was stopped while the request waited, or the node is stopping.
-    #[error("server {0} stopped before the request arrived; retry when the server is online")]
     Stopped(ServerName),
     /// The server requires an OAuth login.
-    #[error(
-        "server {0} requires a login. Log in on the server's page, /#/registry/servers/{0}, or with `troupe \
-         server login {0}`"
-    )]
     NeedsLogin(ServerName),
     /// No call with this id is in flight.
-    #[error("call {0} is not running; the call may have ended already")]
     CallNotFound(troupe_protocol::upstream::CallId),
     /// All recent calls to the server failed, so the circuit breaker rejects calls for a while.
-    #[error("server {server} is temporarily unavailable (circuit open); retry in {retry_in_ms} ms")]
     CircuitOpen {
         server: ServerName,
         /// Time until the next attempt, in milliseconds.
         retry_in_ms: u64,
     },
     /// The maximum number of separate connections for principals or sessions is in use.
-    #[error(
-        "server {server} has reached its limit of {connections_max} separate connections \
-         (upstream.connections_per_server_max); retry later"
-    )]
     ConnectionsFull {
         server: ServerName,
         connections_max: usize,
     },
     /// The login at the server lacks scopes for the request.
-    #[error(
-        "the login at server {server} lacks permissions ({scopes}). Log in again on the server's page, \
-         /#/registry/servers/{server}, or with `troupe server login {server}`"
-    )]
     NeedsScopes {
         server: ServerName,
         /// The scopes that the server requires.
         scopes: String,
     },
     /// The server has not finished its start.
-    #[error(
-        "server {server} is still starting{}; retry in a few seconds",
-        in_parentheses(output)
-    )]
     Starting {
         server: ServerName,
         /// The last lines of its output.
         output: String,
     },
     /// An access rule denies the request.
-    #[error("access to {what} at server {server} denied: {reason}")]
     Denied {
         server: ServerName,
         /// The tool, resource or prompt.
@@ -247,7 +203,6 @@ pub enum UpstreamError {
         reason: String,
     },
     /// The caller has reached a limit. Nothing was sent.
-    #[error("{reason}{}", retry_in(*retry_in_ms))]
     LimitReached {
         server: ServerName,
         /// Which limit.
@@ -256,10 +211,6 @@ pub enum UpstreamError {
         retry_in_ms: u64,
     },
     /// The caller lost the right to the request while it ran.
-    #[error(
-        "Troupe cancelled the request for {what} at server {server}: {reason}. Check whether the request \
-         took effect"
-    )]
     Withdrawn {
         server: ServerName,
         /// The tool, resource or prompt.
@@ -267,9 +218,6 @@ pub enum UpstreamError {
         reason: String,
     },
     /// The server requires personal accounts, and the caller has none, or its login has expired.
-    #[error(
-        "server {server} requires your own account. Connect your account at {url}, then repeat the request"
-    )]
     NeedsAccount {
         server: ServerName,
         /// The page on which the caller connects it.
@@ -277,7 +225,6 @@ pub enum UpstreamError {
     },
     /// The call needs the approval of a person, a guard or an administrator, or was rejected by one. Nothing was
     /// sent.
-    #[error("{what} at server {server} was not called: {reason}")]
     Held {
         server: ServerName,
         /// The tool, resource or prompt.
@@ -289,7 +236,6 @@ pub enum UpstreamError {
         approval: Option<ApprovalId>,
     },
     /// A guard withholds the result.
-    #[error("{what} at server {server} was called, but the result is withheld: {reason}")]
     Withheld {
         server: ServerName,
         /// The tool, resource or prompt.
@@ -298,64 +244,73 @@ pub enum UpstreamError {
         code: Code,
     },
     /// The server rejected a request with an HTTP error, or a request for a list with a JSON-RPC error.
-    #[error("server {server} rejected {method}: {reason}")]
     Rejected {
         server: ServerName,
         /// The method of the request.
         method: String,
-        reason: String,
+        #[serde(with = "sentence")]
+        reason: Box<Failure>,
         /// `UpstreamUnreachable` for an HTTP error, otherwise `UpstreamProtocol`.
         code: Code,
     },
     /// A node cannot decode a message of another node about the server.
-    #[error(
-        "another node sent invalid data about server {server} ({reason}). Check that all nodes run the same \
-         release"
-    )]
     InvalidNodeMessage { server: ServerName, reason: String },
     /// The server rejected a request with HTTP 429 or 503, and requested a pause.
-    #[error("server {server} rejected {method}: {reason}{}", retry_in(*retry_in_ms))]
     Throttled {
         server: ServerName,
         /// The method of the request.
         method: String,
-        reason: String,
+        #[serde(with = "sentence")]
+        reason: Box<Failure>,
         retry_in_ms: u64,
     },
     /// As `CommandNotFound`, in a cluster of several nodes.
-    #[error("on node {node}, {}", Self::CommandNotFound { command: command.clone(), path: path.clone() })]
     CommandNotFoundOn {
         node: String,
         command: String,
         path: String,
     },
     /// A long call goes on without its caller.
-    #[error(
-        "{} at server {} has not ended, and continues as call {}; see `troupe call show {}`",
-        .0.tool, .0.server, .0.id, .0.id
-    )]
     StillRunning(Box<StillRunning>),
     /// A long call was sent, and its server's response is missing.
-    #[error(
-        "{tool} at server {server} was called, but the outcome is unknown: {reason}. Before you repeat the call, \
-         check whether the call took effect"
-    )]
     OutcomeUnknown {
         server: ServerName,
         tool: String,
-        reason: String,
+        #[serde(with = "sentence")]
+        reason: Box<Failure>,
     },
     /// The record of a long call is missing, or cannot be read or written.
-    #[error("{reason}")]
     LongCall { reason: String, code: Code },
     /// The call has joined one whose result is out of date. Arises on the caller's node, and is never sent to another.
-    #[error(
-        "{} at server {} was not run again: {}. Its result may be out of date; get it with `troupe call show {}` or \
-         the tool read_result. {}",
-        .0.tool, .0.server, .0, .0.id, .0.describe_next_call()
-    )]
     EarlierCall(Box<EarlierCall>),
 }
+
+/// An error with the fields of its failure, as nodes send and store it from format 7 on.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StructuredError {
+    error: UpstreamError,
+    failure: Option<Failure>,
+}
+
+impl From<UpstreamError> for StructuredError {
+    fn from(mut error: UpstreamError) -> Self {
+        let failure = error
+            .reason_mut()
+            .map(|reason| replace(reason, Failure::quoted("")));
+        Self { error, failure }
+    }
+}
+
+impl From<StructuredError> for UpstreamError {
+    fn from(StructuredError { mut error, failure }: StructuredError) -> Self {
+        if let Some((reason, failure)) = error.reason_mut().zip(failure) {
+            *reason = failure;
+        }
+        error
+    }
+}
+
+impl std::error::Error for UpstreamError {}
 
 impl UpstreamError {
     /// The PATH that was searched for a missing command. Only administrators may see it.
@@ -413,6 +368,10 @@ impl Coded for UpstreamError {
             Self::NeedsAccount { .. } => Code::AccountNeeded,
             Self::Held { code, .. } | Self::Withheld { code, .. } | Self::Rejected { code, .. } => *code,
         }
+    }
+
+    fn failure_details(&self) -> Option<FailureDetails> {
+        Some(self.to_failure().details())
     }
 
     fn prerequisite(&self) -> Option<Prerequisite> {
@@ -512,30 +471,44 @@ impl UpstreamError {
             *command = Audience::program(command).to_owned();
             return self.without_search_path();
         }
-        self.with_text(|text| audience.message(&text, transport))
-    }
-
-    /// The error with its free text changed, which can quote the server.
-    pub fn with_text(mut self, change: impl FnOnce(String) -> String) -> Self {
-        if let Self::Unreachable { reason, .. }
-        | Self::Secret { reason, .. }
-        | Self::Died { reason, .. }
-        | Self::Overloaded { reason, .. }
-        | Self::Protocol { reason, .. }
-        | Self::NoOwner { reason, .. }
-        | Self::Starting { output: reason, .. }
-        | Self::Rejected { reason, .. }
-        | Self::Throttled { reason, .. }
-        | Self::OutcomeUnknown { reason, .. }
-        | Self::InvalidNodeMessage { reason, .. } = &mut self
-        {
-            *reason = change(std::mem::take(reason));
+        match self.reason_mut() {
+            Some(reason) => *reason = reason.clone().for_audience(audience, transport),
+            None => {
+                let mask = audience.text_mask(transport);
+                return self.map_server_text(|text| mask.apply(&text));
+            }
         }
         self
     }
 
-    /// What the server or its connection gave as the cause, if the error says more than its code.
-    pub fn server_reason(&self) -> Option<&str> {
+    /// Changes each text that comes from the server, and leaves Troupe's own words alone.
+    #[must_use]
+    pub fn map_server_text(mut self, mut change: impl FnMut(String) -> String) -> Self {
+        if let Self::Starting { output: text, .. } | Self::InvalidNodeMessage { reason: text, .. } = &mut self
+        {
+            *text = change(take(text));
+        } else if let Some(reason) = self.reason_mut() {
+            *reason = reason.clone().map_server_text(change);
+        }
+        self
+    }
+
+    fn reason_mut(&mut self) -> Option<&mut Failure> {
+        match self {
+            Self::Unreachable { reason, .. }
+            | Self::Secret { reason, .. }
+            | Self::Died { reason, .. }
+            | Self::Protocol { reason, .. }
+            | Self::NoOwner { reason, .. }
+            | Self::Rejected { reason, .. }
+            | Self::Throttled { reason, .. }
+            | Self::OutcomeUnknown { reason, .. } => Some(reason),
+            _ => None,
+        }
+    }
+
+    /// The failure of the server or its connection, if the error says more than its code.
+    pub fn server_failure(&self) -> Option<&Failure> {
         match self {
             Self::Unreachable { reason, .. }
             | Self::Died { reason, .. }
@@ -546,12 +519,9 @@ impl UpstreamError {
         }
     }
 
-    /// Whether the server has answered with HTTP 429.
+    /// Whether the server has answered a request with HTTP 429.
     pub fn is_too_many_requests(&self) -> bool {
-        let (Self::Throttled { reason, .. } | Self::Rejected { reason, .. }) = self else {
-            return false;
-        };
-        HttpError::find_in(reason).is_some_and(|error| error.status == 429)
+        matches!(self, Self::Throttled { reason, .. } | Self::Rejected { reason, .. } if reason.http_status() == Some(429))
     }
 
     /// Whether the request was certainly not executed: the server never received it, or rejected it unread.
@@ -589,15 +559,35 @@ impl UpstreamError {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use troupe_protocol::mcp::method;
+    use troupe_protocol::wire::{self, AsJson};
 
     use super::*;
+
+    #[test]
+    fn the_fields_of_a_failure_reach_another_node_only_in_a_structured_error() {
+        let reason = Failure::described("the response is invalid").with_server_text("no JSON");
+        let protocol = |reason: Failure| UpstreamError::Protocol {
+            server: ServerName::new("shop").unwrap(),
+            reason: reason.into(),
+        };
+        let error = protocol(reason);
+        let sent = wire::encode(&AsJson(StructuredError::from(error.clone()))).unwrap();
+        let AsJson::<StructuredError>(received) = wire::decode(&sent).unwrap();
+        assert_eq!(UpstreamError::from(received), error);
+
+        let received: UpstreamError = wire::decode(&wire::encode(&error).unwrap()).unwrap();
+        assert_eq!(
+            received,
+            protocol(Failure::quoted("the response is invalid (no JSON)"))
+        );
+    }
 
     #[test]
     fn a_lost_handshake_has_no_effect_to_check() {
         let died = |method: &str| UpstreamError::Died {
             server: ServerName::new("shop").unwrap(),
             method: method.to_owned(),
-            reason: "node b disconnected".to_owned(),
+            reason: "node b disconnected".into(),
             retryable: false,
         };
         assert!(died(method::INITIALIZE).to_string().ends_with("; retry"));

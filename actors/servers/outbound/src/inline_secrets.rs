@@ -6,6 +6,7 @@ use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use secrecy::{ExposeSecret, SecretString};
 use troupe_protocol::access::{SecretTemplate, TemplatePart};
 use troupe_protocol::error::Code;
+use troupe_protocol::failure::Failure;
 
 use crate::sources::{SecretFailure, SecretSource};
 use troupe_runtime::Deadline;
@@ -80,7 +81,7 @@ impl<'a> TextResolver<'a> {
         }
         let template = SecretTemplate::new(text).map_err(|error| SecretFailure {
             code: Code::InvalidSecretTemplate,
-            reason: error.to_string(),
+            reason: Failure::quoted(error).into(),
         })?;
         let mut resolved = String::new();
         for part in template.parts() {

@@ -24,7 +24,7 @@ pub mod sources;
 pub mod trust;
 
 pub use builtin::{BuiltinError, BuiltinServer};
-pub use error::{EarlierCall, StillRunning, UpstreamError, on_path, retry_in};
+pub use error::{EarlierCall, StillRunning, StructuredError, UpstreamError, command_not_found, retry_in};
 pub use local_call::{LocalCall, ProgressReceiver, ResultUse};
 pub use options::{ConnectOptions, EraPolicy, FilePersistence, TestFiles};
 pub use script_host::{

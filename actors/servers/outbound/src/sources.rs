@@ -10,6 +10,7 @@ use futures::stream::BoxStream;
 use secrecy::SecretString;
 use troupe_protocol::access::{SecretName, SecretTemplate};
 use troupe_protocol::error::Code;
+use troupe_protocol::failure::Failure;
 use troupe_protocol::server::{Accounts, ServerName, Sharing, Transport};
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
@@ -150,7 +151,7 @@ pub trait ServerSource: Send + Sync + 'static {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SecretFailure {
     pub code: Code,
-    pub reason: String,
+    pub reason: Box<Failure>,
 }
 
 /// Replaces the references in templates by secrets.
@@ -185,7 +186,7 @@ pub trait SecretSource: Send + Sync + 'static {
     ) -> BoxFuture<'a, Result<(), SecretFailure>> {
         let failure = SecretFailure {
             code: Code::StoreUnavailable,
-            reason: format!("logins at {server} cannot be stored"),
+            reason: Failure::described(format!("logins at {server} cannot be stored")).into(),
         };
         Box::pin(std::future::ready(Err(failure)))
     }
@@ -216,7 +217,7 @@ pub trait SecretSource: Send + Sync + 'static {
     ) -> BoxFuture<'a, Result<(), SecretFailure>> {
         let failure = SecretFailure {
             code: Code::StoreUnavailable,
-            reason: format!("the secret {secret} cannot be stored"),
+            reason: Failure::described(format!("the secret {secret} cannot be stored")).into(),
         };
         Box::pin(std::future::ready(Err(failure)))
     }
@@ -229,7 +230,7 @@ pub trait SecretSource: Send + Sync + 'static {
     ) -> BoxFuture<'a, Result<Arc<str>, SecretFailure>> {
         let failure = SecretFailure {
             code: Code::StoreUnavailable,
-            reason: format!("the document {digest} of {server} is not stored"),
+            reason: Failure::described(format!("the document {digest} of {server} is not stored")).into(),
         };
         Box::pin(std::future::ready(Err(failure)))
     }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use troupe_protocol::failure::Failure;
 use troupe_protocol::health::{HealthHistory, HealthReport, HealthStatus};
 use troupe_protocol::server::list::{LIST_SERVERS_DEFAULT, LIST_SERVERS_MAX, SEARCH_CHARS_MAX, SortKey};
 use troupe_protocol::server::{
@@ -156,8 +157,11 @@ impl RegistryView {
     pub fn report(&self, name: &str, report: &HealthReport, audience: Audience) -> HealthReport {
         let entry = self.servers.get(name).map(|listed| &listed.entry);
         let transport = entry.and_then(|entry| entry.operation.transport.as_ref());
+        let failure = last_failure(report, transport, audience);
         HealthReport {
-            last_error: last_error(report, transport, audience),
+            last_error: failure.as_ref().map(Failure::to_string),
+            failure: failure.as_ref().map(Failure::details),
+            unmasked_failure: None,
             search_path: None,
             starting: start_progress(report),
             ..report.clone()
@@ -225,11 +229,13 @@ fn status_of(entry: &ServerEntry, report: Option<&HealthReport>) -> HealthStatus
 }
 
 /// What last went wrong, for this audience. Only administrators see the PATH that was searched for a missing command.
-fn last_error(report: &HealthReport, transport: Option<&Transport>, audience: Audience) -> Option<String> {
-    let said = audience.message(report.last_error.as_ref()?, transport);
+fn last_failure(report: &HealthReport, transport: Option<&Transport>, audience: Audience) -> Option<Failure> {
+    let failure = report.last_failure()?.for_audience(audience, transport);
     Some(match &report.search_path {
-        Some(path) if audience == Audience::Administrators => format!("{said}. The node's PATH: {path}"),
-        _ => said,
+        Some(path) if audience == Audience::Administrators => {
+            failure.with_advice(format!("The node's PATH: {path}"))
+        }
+        _ => failure,
     })
 }
 
@@ -260,7 +266,8 @@ fn summary(listed: &ListedServer, report: Option<&HealthReport>, audience: Audie
         last_active: report.and_then(|report| report.last_active),
         last_error: report
             .filter(|report| report.failures_in_a_row > 0)
-            .and_then(|report| last_error(report, transport, audience)),
+            .and_then(|report| last_failure(report, transport, audience))
+            .map(|failure| failure.to_string()),
         starting: report.and_then(start_progress),
         idle: false,
         labels: entry.operation.labels.clone(),

@@ -220,7 +220,7 @@ impl LogRing {
     }
 
     /// The last warning since the last start.
-    fn last_warning(&self) -> Option<String> {
+    pub fn last_warning(&self) -> Option<String> {
         let lines = self.lines.lock();
         let mut since_start = lines.iter().rev().take(self.lines_in_phase());
         let last = since_start.find(|line| line.source == LogSource::Troupe && line.level.is_some())?;
@@ -233,17 +233,6 @@ impl LogRing {
         self.refusals()
             .into_iter()
             .find(|refusal| refusal.to_string() == warning)
-    }
-
-    /// What may have made the last start fail.
-    pub fn start_obstacle(&self) -> Option<String> {
-        let Some(refusal) = self.last_refusal() else {
-            return self.last_warning();
-        };
-        Some(format!(
-            "the sandbox does not allow {}; add this to the server's permissions",
-            refusal.action()
-        ))
     }
 
     /// All lines, oldest first.

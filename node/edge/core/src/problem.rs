@@ -83,6 +83,7 @@ impl<E: Coded> From<E> for ApiError {
         let mut answer = Self::new(error.code(), error.to_string());
         answer.problem.requires = error.prerequisite().map(Box::new);
         answer.problem.reason = error.problem_reason().map(Box::new);
+        answer.problem.failure = error.failure_details().map(Box::new);
         answer.problem.sandbox_refusal = error.sandbox_refusal().cloned().map(Box::new);
         if let Some(seconds) = error.retry_after_s() {
             answer.headers.insert(header::RETRY_AFTER, seconds.into());

@@ -5,8 +5,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use tokio::time::Instant;
 use troupe_blobs::{BlobPins, EXPECTED_TIMEOUT, id_of};
-use troupe_outbound::UpstreamError;
+use troupe_outbound::{StructuredError, UpstreamError};
+use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::Code;
+use troupe_protocol::failure::Failure;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::jsonrpc::{RawReply, edit};
 use troupe_protocol::long_call::{LongCallId, LongCallState};
@@ -35,6 +37,8 @@ enum StoredOutcome {
     Result(Era, Box<RawValue>),
     Error(Era, Box<RawValue>),
     Failure(Era, UpstreamError),
+    /// From format 7 on.
+    StructuredFailure(Era, StructuredError),
 }
 
 /// The file of a result, as its record names it.
@@ -88,6 +92,7 @@ impl ResultsHandle {
             Some(StoredOutcome::Result(era, result)) => (era, Ok(RawReply::Result(result))),
             Some(StoredOutcome::Error(era, error)) => (era, Ok(RawReply::Error(error))),
             Some(StoredOutcome::Failure(era, error)) => (era, Err(error)),
+            Some(StoredOutcome::StructuredFailure(era, error)) => (era, Err(error.into())),
             None => {
                 let membership = self.context.cluster.membership();
                 // The file of an unknown outcome only adds the reason.
@@ -183,6 +188,9 @@ impl ResultsContext {
         let stored = match outcome.reply.clone() {
             Ok(RawReply::Result(result)) => StoredOutcome::Result(outcome.era, result),
             Ok(RawReply::Error(error)) => StoredOutcome::Error(outcome.era, error),
+            Err(error) if self.cluster.membership().format() >= ClusterFormat::V7 => {
+                StoredOutcome::StructuredFailure(outcome.era, error.into())
+            }
             Err(error) => StoredOutcome::Failure(outcome.era, error),
         };
         let content = serde_json::to_string(&stored).ok()?;
@@ -213,7 +221,8 @@ impl ResultsContext {
         let state = call.state();
         if state == LongCallState::Unknown {
             let node = self.cluster.name_of(call.runner.unwrap_or(call.entry));
-            let reason = format!("node {node} stopped or failed while it ran the call");
+            let reason =
+                Failure::described(format!("node {node} stopped or failed while it ran the call")).into();
             return UpstreamError::OutcomeUnknown { server, tool, reason };
         }
         let effect = match call.stage {

@@ -338,6 +338,7 @@ impl ListReader {
                 reason,
                 attempts,
                 retry_in_ms,
+                ..
             } if attempts > 0 && retry_in_ms > 0 => Some(MissingReason {
                 code: Code::UpstreamUnreachable,
                 reason,

@@ -7,6 +7,7 @@ use tokio::sync::{Semaphore, broadcast};
 use troupe_cluster::{ActorLocation, ClusterHandle};
 use troupe_outbound::{ConnectOptions, UpstreamError};
 use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::failure::Failure;
 use troupe_protocol::health::{HealthEvent, HealthHistory, HealthReport, HealthStatus, TestReport};
 use troupe_protocol::server::{ServerName, Transport};
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
@@ -60,7 +61,7 @@ pub(super) enum ProberMessage {
     /// The connection says that it is up, or that a list has changed.
     Stirred,
     /// The connection was lost.
-    Lost { reason: String },
+    Lost { reason: Box<Failure> },
     /// The server is reached in another way from now on: nothing is known of it.
     Reconfigured,
 }
@@ -211,11 +212,8 @@ impl HealthHandle {
     ) -> TestReport {
         let permit = tokio::time::timeout(TEST_QUEUE_TIMEOUT, self.tests.acquire()).await;
         if !matches!(permit, Ok(Ok(_))) {
-            return TestReport {
-                error: Some("too many connection tests are running; retry later".to_owned()),
-                error_code: Some(Code::TooManyRequests.to_string()),
-                ..TestReport::default()
-            };
+            let failure = "too many connection tests are running; retry later".into();
+            return TestReport::default().with_failure(failure, Code::TooManyRequests);
         }
         let Ok(name) = ServerName::new("test") else {
             return TestReport::default();
@@ -246,34 +244,28 @@ impl HealthHandle {
                 tools_count: Some(u32::try_from(tools.len()).unwrap_or(u32::MAX)),
                 ..report
             },
-            Err(error) if trial.path_use == crate::upstream::PathUse::Unknown => TestReport {
-                error: Some(format!(
-                    "not tested: a test cannot change the allowed paths, which the server may need to; {}",
-                    of_unregistered(&error)
-                )),
-                error_code: Some(error.code().to_string()),
-                ..report
-            },
-            Err(error) => TestReport {
-                error: Some(of_unregistered(&error)),
-                error_code: Some(error.code().to_string()),
-                ..report
-            },
+            Err(error) if trial.path_use == crate::upstream::PathUse::Unknown => {
+                let context =
+                    "not tested: a test cannot change the allowed paths, which the server may need to";
+                report.with_failure(of_unregistered(&error).with_context(context), error.code())
+            }
+            Err(error) => report.with_failure(of_unregistered(&error), error.code()),
         }
     }
 }
 
 /// The error of a server that has no name and no page yet.
-fn of_unregistered(error: &UpstreamError) -> String {
+fn of_unregistered(error: &UpstreamError) -> Failure {
     match error {
         UpstreamError::Unreachable { reason, .. } | UpstreamError::Secret { reason, .. } => {
-            format!("cannot connect to the server: {reason}")
+            reason.clone().with_context("cannot connect to the server")
         }
-        UpstreamError::Rejected { method, reason, .. } => format!("the server rejected {method}: {reason}"),
-        UpstreamError::NeedsLogin(_) => {
-            "the server requires a login. Add the server, then log in on its page".to_owned()
-        }
-        error => error.to_string(),
+        UpstreamError::Rejected { method, reason, .. } => reason
+            .clone()
+            .with_context(format!("the server rejected {method}")),
+        UpstreamError::NeedsLogin(_) => Failure::described("the server requires a login")
+            .with_advice("Add the server, then log in on its page"),
+        error => error.to_failure(),
     }
 }
 
@@ -284,12 +276,8 @@ fn without_majority(report: &HealthReport) -> HealthReport {
         shown.status = HealthStatus::Offline;
         shown.since = None;
         shown.failures_in_a_row = report.failures_in_a_row.max(1);
-        shown.last_error = Some(
-            "the server is not available, because this node cannot reach a majority of the cluster"
-                .to_owned(),
-        );
-        shown.last_error_code = Some(Code::NoQuorum.to_string());
-        shown.last_error_at = None;
+        let failure = "the server is not available, because this node cannot reach a majority of the cluster";
+        shown.set_last_failure(failure.into(), Some(Code::NoQuorum), None);
     }
     shown
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde_json::json;
 use tokio::sync::Semaphore;
 use troupe_protocol::error::Code;
+use troupe_protocol::failure::Failure;
 use troupe_protocol::health::{HealthReport, HealthStatus};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::upstream::StartStep;
@@ -281,10 +282,7 @@ impl Prober {
                 None if is_idle => {}
                 None => report.last_active = Some(now),
                 Some(rejection) => {
-                    report.last_error = Some(rejection.reason);
-                    report.search_path = None;
-                    report.last_error_code = Some(rejection.code.to_string());
-                    report.last_error_at = Some(now);
+                    report.set_last_failure(*rejection.reason, Some(rejection.code), Some(now))
                 }
             }
         })
@@ -313,16 +311,14 @@ impl Prober {
             let hides_cause =
                 failure.code == Code::CircuitOpen && failures > 1 && report.last_error_code.is_some();
             if !is_first_start && !hides_cause {
-                report.last_error = Some(failure.reason);
+                report.set_last_failure(*failure.reason, Some(failure.code), Some(now));
                 report.search_path = failure.search_path;
-                report.last_error_code = Some(failure.code.to_string());
-                report.last_error_at = Some(now);
             }
         })
     }
 
     /// The connection was lost: updates the status, and probes at once.
-    fn lost(&mut self, reason: String, ctx: &Context<Self>) {
+    fn lost(&mut self, reason: Box<Failure>, ctx: &Context<Self>) {
         let status_before = self.judge.status();
         // A probe that is under way will say more; while nothing works, nothing new was lost.
         if matches!(status_before, HealthStatus::Testing | HealthStatus::Offline) {
@@ -334,10 +330,7 @@ impl Prober {
         self.ground.board.update(&self.name, None, |report| {
             report.status = status;
             report.failures_in_a_row = failures;
-            report.last_error = Some(reason);
-            report.search_path = None;
-            report.last_error_code = None;
-            report.last_error_at = Some(now);
+            report.set_last_failure(*reason, None, Some(now));
         });
         self.probe(ctx);
     }
@@ -416,7 +409,11 @@ async fn start_and_probe(
 
 fn timed_out(within: Duration, is_starting: bool) -> ProbeFailure {
     ProbeFailure {
-        reason: format!("the server did not respond within {} ms", within.as_millis()),
+        reason: Failure::described(format!(
+            "the server did not respond within {} ms",
+            within.as_millis()
+        ))
+        .into(),
         search_path: None,
         code: Code::UpstreamTimeout,
         is_lasting: false,

@@ -6,8 +6,9 @@ use std::time::Duration;
 use futures::future::{BoxFuture, TryFutureExt};
 use tokio::time::Instant;
 use troupe_outbound::UpstreamError;
-use troupe_outbound::http_error::describe_error;
+use troupe_outbound::http_error::rejection;
 use troupe_protocol::error::Code;
+use troupe_protocol::failure::Failure;
 use troupe_protocol::jsonrpc::{ErrorObject, RawReply, code as jsonrpc_code};
 use troupe_protocol::mcp::{Era, ListKind, method};
 use troupe_protocol::server::{Audience, ServerName};
@@ -39,16 +40,14 @@ pub struct ProbeSuccess {
 /// The error with which a server answers a request that working servers serve.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ProbeRejection {
-    /// The server's own words.
-    pub reason: String,
+    pub reason: Box<Failure>,
     pub code: Code,
 }
 
 /// Why there is no answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ProbeFailure {
-    /// What is wrong, for people.
-    pub reason: String,
+    pub reason: Box<Failure>,
     /// The PATH that was searched for a missing command.
     pub search_path: Option<String>,
     pub code: Code,
@@ -130,7 +129,7 @@ fn failure(upstreams: &UpstreamsHandle, name: &ServerName, error: UpstreamError)
         code: error.code(),
         is_lasting: is_lasting(error.code()),
         is_starting: matches!(state, UpstreamState::Connecting { .. }),
-        reason: error.without_search_path().to_string(),
+        reason: error.without_search_path().to_failure().into(),
     }
 }
 
@@ -224,13 +223,13 @@ async fn exchange(server: &UpstreamHandle, deadline: Deadline) -> Result<ProbeSu
         Err(UpstreamError::Rejected {
             method, reason, code, ..
         }) => {
-            let reason = format!("{method} failed: {reason}");
+            let reason = reason.with_context(format!("{method} failed")).into();
             answer.rejection = Some(ProbeRejection { reason, code });
         }
         Err(error) => {
             answer.rejection = Some(ProbeRejection {
                 code: error.code(),
-                reason: error.to_string(),
+                reason: error.to_failure().into(),
             });
         }
     }
@@ -244,7 +243,7 @@ fn rejection_in(method: &str, reply: &RawReply) -> Option<ProbeRejection> {
     };
     let code = ErrorObject::read(error).map_or(jsonrpc_code::INTERNAL_ERROR, |error| error.code);
     (code != jsonrpc_code::METHOD_NOT_FOUND).then(|| ProbeRejection {
-        reason: format!("{method} failed: {}", describe_error(error)),
+        reason: rejection(error).with_context(format!("{method} failed")).into(),
         code: Code::UpstreamProtocol,
     })
 }

@@ -38,15 +38,9 @@ impl ServerDiagnostics<'_> {
             return pooled_server.state_for(audience);
         }
         match self.connection_pool.remote_statuses.state(server) {
-            Some(UpstreamState::Waiting {
-                reason,
-                attempts,
-                retry_in_ms,
-            }) => UpstreamState::Waiting {
-                reason: audience.message(&reason, self.transport(server).as_ref()),
-                attempts,
-                retry_in_ms,
-            },
+            Some(state @ UpstreamState::Waiting { .. }) => {
+                state.for_audience(audience, self.transport(server).as_ref())
+            }
             state => state.unwrap_or(UpstreamState::Idle),
         }
     }
@@ -63,9 +57,9 @@ impl ServerDiagnostics<'_> {
             return lines;
         }
         let transport = self.transport(server);
-        let messages = audience.messages(transport.as_ref());
+        let mask = audience.text_mask(transport.as_ref());
         let line = |line: LogLine| LogLine {
-            text: messages.of(&line.text),
+            text: mask.apply(&line.text),
             ..line
         };
         lines.into_iter().map(line).collect()
@@ -79,7 +73,7 @@ impl ServerDiagnostics<'_> {
 /// The error for the node's log and for snapshots, which operators read.
 pub(super) fn for_others(pooled_server: &PooledServer, mut error: UpstreamError) -> UpstreamError {
     if pooled_server.is_private() {
-        error = error.with_text(|_| PRIVATE.to_owned());
+        error = error.map_server_text(|_| PRIVATE.to_owned());
     }
     error.for_audience(Audience::Others, Some(&pooled_server.config.transport.lock()))
 }
@@ -88,6 +82,8 @@ pub(super) fn for_others(pooled_server: &PooledServer, mut error: UpstreamError)
 mod tests {
     #![allow(clippy::unwrap_used)]
     use std::collections::BTreeMap;
+
+    use troupe_protocol::failure::Failure;
 
     use super::*;
 
@@ -102,7 +98,7 @@ mod tests {
         let died = UpstreamError::Died {
             server: ServerName::new("shop").unwrap(),
             method: "tools/call".into(),
-            reason: "exit status 1: VALUE1 is no key".into(),
+            reason: Failure::quoted("exit status 1: VALUE1 is no key").into(),
             retryable: true,
         };
         let not_found = UpstreamError::CommandNotFound {
@@ -120,8 +116,10 @@ mod tests {
             let text = error.for_audience(Audience::Others, Some(&transport)).to_string();
             assert!(text.contains(said), "{text}");
             assert!(!text.contains("private"), "{text}");
-            let message = full.without_search_path().to_string();
-            let message = Audience::Others.message(&message, Some(&transport));
+            let message = full
+                .to_failure()
+                .for_audience(Audience::Others, Some(&transport))
+                .to_string();
             assert!(
                 !message.contains("private") && !message.contains("VALUE1"),
                 "{message}"

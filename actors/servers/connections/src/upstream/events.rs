@@ -1,5 +1,6 @@
 //! Events of connections, for the rest of the node.
 
+use troupe_protocol::failure::Failure;
 use troupe_protocol::mcp::Era;
 use troupe_protocol::mcp::ListKind;
 use troupe_protocol::server::ServerName;
@@ -14,7 +15,10 @@ pub enum UpstreamEvent {
         era: Era,
     },
     /// The connection was lost or closed, or connecting failed.
-    Down { server: ServerName, reason: String },
+    Down {
+        server: ServerName,
+        reason: Box<Failure>,
+    },
     /// A list of the server has changed.
     ListChanged { server: ServerName, kind: ListKind },
     /// A subscribed resource has changed.

@@ -4,31 +4,35 @@ use std::time::Duration;
 
 use troupe_logins::RenewalUnavailable;
 use troupe_outbound::UpstreamError;
-use troupe_outbound::http_error::HttpError;
 use troupe_protocol::error::Code;
+use troupe_protocol::failure::{Failure, FailureCause, FailureRemedy};
 use troupe_protocol::server::ServerName;
 
 use crate::upstream::retry;
 use troupe_server_log::LogRing;
 
+/// How much of an HTTP error's body a message shows.
+const BODY_BYTES_MAX: usize = 300;
+
 /// A failure of a transport, without the server's name and the method.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum TransportFailure {
     /// The request has not reached the server and can be repeated.
-    NotSent(String),
+    NotSent(Box<Failure>),
     /// The request was sent, or may have been, and there will be no response.
-    Lost(String),
+    Lost(Box<Failure>),
     /// A message exceeds this size limit.
     TooLarge(usize),
     /// A queue is full.
     Overloaded(String),
     /// The response violates the protocol.
-    Protocol(String),
+    Protocol(Box<Failure>),
     /// An HTTP server requires an OAuth login.
     NeedsLogin,
     /// An HTTP server requires a token with these scopes.
     NeedsScopes(String),
-    /// An HTTP error: the status, the beginning of the body, and the pause that the server requests.
+    /// An HTTP error: the status, the beginning of the body, and the pause that the server requests. For a redirect that
+    /// was not followed, the body is its target.
     Refused {
         status: u16,
         body: String,
@@ -38,7 +42,7 @@ pub(super) enum TransportFailure {
 
 impl From<RenewalUnavailable> for TransportFailure {
     fn from(error: RenewalUnavailable) -> Self {
-        Self::NotSent(error.to_string())
+        Self::NotSent(Failure::described(error.to_string()).into())
     }
 }
 
@@ -64,11 +68,11 @@ impl TransportFailure {
 
     /// The failure without the server's secrets: servers may repeat rejected credentials.
     pub(super) fn redacted(self, log: &LogRing) -> Self {
+        let clean = |reason: Box<Failure>| reason.map_server_text(|text| log.clean(&text)).into();
         match self {
-            Self::NotSent(reason) => Self::NotSent(log.clean(&reason)),
-            Self::Lost(reason) => Self::Lost(log.clean(&reason)),
-            Self::Overloaded(reason) => Self::Overloaded(log.clean(&reason)),
-            Self::Protocol(reason) => Self::Protocol(log.clean(&reason)),
+            Self::NotSent(reason) => Self::NotSent(clean(reason)),
+            Self::Lost(reason) => Self::Lost(clean(reason)),
+            Self::Protocol(reason) => Self::Protocol(clean(reason)),
             Self::Refused {
                 status,
                 body,
@@ -78,16 +82,16 @@ impl TransportFailure {
                 retry_after,
                 body: log.clean(&body),
             },
-            same @ (Self::TooLarge(_) | Self::NeedsLogin | Self::NeedsScopes(_)) => same,
+            same @ (Self::TooLarge(_) | Self::Overloaded(_) | Self::NeedsLogin | Self::NeedsScopes(_)) => {
+                same
+            }
         }
     }
 
-    /// The failure of a process with what its sandbox has refused, if anything.
-    pub(super) fn with_sandbox_refusal(mut self, refusal: Option<String>) -> Self {
-        if let Self::NotSent(reason) | Self::Lost(reason) | Self::Protocol(reason) = &mut self
-            && let Some(refusal) = refusal
-        {
-            *reason = format!("{reason}; {refusal}");
+    /// The failure of a process with a further remedy, such as the permission that its sandbox lacks.
+    pub(super) fn with_remedy(mut self, remedy: Option<FailureRemedy>) -> Self {
+        if let Self::NotSent(reason) | Self::Lost(reason) | Self::Protocol(reason) = &mut self {
+            reason.remedies.extend(remedy);
         }
         self
     }
@@ -114,7 +118,7 @@ impl TransportFailure {
                 server,
                 retryable: retry::is_idempotent(&method),
                 method,
-                reason: describe_refusal(status, &body),
+                reason: http_failure(FailureCause::HttpError { status }, status, &body),
             },
             Self::Refused {
                 status: status @ (429 | 503),
@@ -123,41 +127,94 @@ impl TransportFailure {
             } => UpstreamError::Throttled {
                 server,
                 method,
-                reason: http_error(status, &body),
+                reason: rejection(status, &body),
                 retry_in_ms: u64::try_from(pause.as_millis()).unwrap_or(u64::MAX),
             },
             Self::Refused { status, body, .. } => UpstreamError::Rejected {
                 server,
                 method,
-                reason: http_error(status, &body),
+                reason: rejection(status, &body),
                 code: Code::UpstreamUnreachable,
             },
         }
     }
 
-    /// The failure in words.
-    pub(super) fn reason(&self) -> String {
+    /// The failure without its kind.
+    pub(super) fn reason(&self) -> Box<Failure> {
+        let described = |description: String| Failure::described(description).into();
         match self {
-            Self::NotSent(reason)
-            | Self::Lost(reason)
-            | Self::Overloaded(reason)
-            | Self::Protocol(reason) => reason.clone(),
-            Self::TooLarge(bytes_max) => {
-                format!("a message exceeds {bytes_max} bytes (upstream.message_bytes_max)")
+            Self::NotSent(reason) | Self::Lost(reason) | Self::Protocol(reason) => reason.clone(),
+            Self::Overloaded(reason) => described(reason.clone()),
+            Self::TooLarge(bytes_max) => described(format!(
+                "a message exceeds {bytes_max} bytes (upstream.message_bytes_max)"
+            )),
+            Self::NeedsLogin => "the server requires a login".into(),
+            Self::NeedsScopes(scopes) => {
+                described(format!("the server requires a login with the scopes {scopes}"))
             }
-            Self::NeedsLogin => "the server requires a login".to_owned(),
-            Self::NeedsScopes(scopes) => format!("the server requires a login with the scopes {scopes}"),
-            Self::Refused { status, body, .. } => describe_refusal(*status, body),
+            &Self::Refused { status, ref body, .. } => {
+                http_failure(FailureCause::HttpError { status }, status, body)
+            }
         }
+    }
+
+    /// A response that cannot be parsed. The parser's error can quote it.
+    pub(super) fn invalid_response(error: impl ToString) -> Self {
+        Self::Protocol(
+            Failure::described("the response is invalid")
+                .with_server_text(error)
+                .into(),
+        )
+    }
+
+    /// A violation of the protocol of which only a text is known, which can quote the server.
+    pub(super) fn quoted_violation(error: impl ToString) -> Self {
+        Self::Protocol(Failure::quoted(error).into())
     }
 }
 
-fn describe_refusal(status: u16, body: &str) -> String {
-    format!("the server returned {}", http_error(status, body))
+/// A connection that could not be opened, or broke. The description has no address.
+pub(super) fn connection_failure(description: String) -> Box<Failure> {
+    Failure::new(FailureCause::Connection { description }).into()
 }
 
-fn http_error(status: u16, body: &str) -> String {
-    HttpError { status, body }.to_string()
+/// What may have made the last start of a process fail.
+pub(super) fn start_remedy(log: &LogRing) -> Option<FailureRemedy> {
+    match log.last_refusal() {
+        Some(refusal) => Some(FailureRemedy::GrantPermission {
+            action: refusal.action(),
+        }),
+        None => log
+            .last_warning()
+            .map(|text| FailureRemedy::CheckWarning { text }),
+    }
+}
+
+fn rejection(status: u16, body: &str) -> Box<Failure> {
+    http_failure(
+        FailureCause::Rejected {
+            http_status: Some(status),
+        },
+        status,
+        body,
+    )
+}
+
+fn http_failure(cause: FailureCause, status: u16, body: &str) -> Box<Failure> {
+    let is_redirect = (300..400).contains(&status) && url::Url::parse(body).is_ok();
+    if is_redirect {
+        return Failure::of_response(FailureCause::Redirect { status }, body).into();
+    }
+    Failure::of_response(cause, beginning(body)).into()
+}
+
+/// The cut divides no word, because half an argument would not be recognised and hidden.
+fn beginning(body: &str) -> &str {
+    if body.len() <= BODY_BYTES_MAX {
+        return body;
+    }
+    let is_in_word = |c: char| c.is_ascii_alphanumeric() || "-_.+~%".contains(c);
+    body[..body.floor_char_boundary(BODY_BYTES_MAX)].trim_end_matches(is_in_word)
 }
 
 #[cfg(test)]
@@ -174,6 +231,22 @@ mod tests {
             retry_after: None,
         }
         .into_error(&ServerName::new("shop").unwrap(), method::TOOLS_CALL)
+    }
+
+    #[test]
+    fn a_long_body_keeps_no_part_of_a_credential() {
+        let key = "first half/second half";
+        let log = LogRing::default();
+        log.redact_credentials([key.into()]);
+        for padding in BODY_BYTES_MAX - key.len()..BODY_BYTES_MAX {
+            let refused = TransportFailure::Refused {
+                status: 500,
+                body: format!("{}{key} {}", " ".repeat(padding), "more ".repeat(9)),
+                retry_after: None,
+            };
+            let text = refused.redacted(&log).reason().server_text;
+            assert!(text.len() <= BODY_BYTES_MAX && !text.contains("first"), "{text}");
+        }
     }
 
     #[test]

@@ -39,7 +39,7 @@ use crate::upstream::pooled_server::{PooledServer, newer_era};
 use crate::upstream::remote::long_call_request::LongCallRequest;
 use crate::upstream::remote::wire::{
     ANSWERS, EncodedList, PartialResponse, RequestText, UpstreamRequest, UpstreamResponse, UpstreamResult,
-    caller_of,
+    caller_of, in_format,
 };
 use crate::upstream::watch::watch_for_node;
 use interim_messages::{ForwardedQuestions, InterimMessages, PendingQuestions};
@@ -140,7 +140,7 @@ impl EntityHost for UpstreamsHost {
                 }
                 question => answer(&connection_pool, &host_state, &server, question, &context).await,
             };
-            Ok(answered)
+            Ok(in_format(connection_pool.cluster.membership().format(), answered))
         })
     }
 

@@ -22,6 +22,7 @@ use serde_json::value::RawValue;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 use troupe_protocol::access::Principal;
+use troupe_protocol::failure::Failure;
 use troupe_protocol::id::CorrelationId;
 use troupe_protocol::jsonrpc::{RawMessage, RawReply};
 use troupe_protocol::long_call::LongCallId;
@@ -317,7 +318,7 @@ impl CallTable {
 
     /// Ends all calls that were handed to a connection which is now gone. Calls that were sent are lost; the others
     /// can be sent again.
-    pub fn connection_lost(&self, connection: u64, reason: &str) {
+    pub fn connection_lost(&self, connection: u64, reason: &Failure) {
         let waiting: Vec<AwaitedCall> = {
             let mut entries = self.entries.lock();
             let of_connection =
@@ -328,9 +329,9 @@ impl CallTable {
         self.abandoned.lock().connection_lost(connection);
         for AwaitedCall { sender, sent, .. } in waiting {
             let failure = if sent {
-                TransportFailure::Lost(reason.to_owned())
+                TransportFailure::Lost(reason.clone().into())
             } else {
-                TransportFailure::NotSent(reason.to_owned())
+                TransportFailure::NotSent(reason.clone().into())
             };
             // The caller may have given up meanwhile.
             let _ = sender.send(Err(failure));

@@ -26,6 +26,7 @@ use troupe_cluster::ClusterHandle;
 use troupe_cluster::shared_status::SharedStatus;
 use troupe_outbound::{EraPolicy, UpstreamError};
 use troupe_policy::CallGate;
+use troupe_protocol::failure::Failure;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::UpstreamInfo;
@@ -301,7 +302,7 @@ impl UpstreamConnectionPool {
                 AskError::Stopped { .. } => UpstreamError::Stopped(server),
                 AskError::DeadlineExceeded { .. } | AskError::NoReply { .. } => UpstreamError::Unreachable {
                     server,
-                    reason: error.to_string(),
+                    reason: Failure::described(error.to_string()).into(),
                 },
             })
         })

@@ -19,6 +19,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
+use troupe_protocol::failure::Failure;
 use troupe_protocol::mcp::{Descriptor, ListKind};
 use troupe_protocol::server::{Accounts, Audience, ServerName, Transport};
 use troupe_protocol::upstream::{StartProgress, UpstreamInfo, UpstreamState};
@@ -311,10 +312,10 @@ impl PooledServer {
             UpstreamError::CommandNotFound { command, path } => {
                 UpstreamError::CommandNotFoundOn { node, command, path }
             }
-            UpstreamError::Unreachable { server, reason } => UpstreamError::Unreachable {
-                server,
-                reason: format!("on node {node}, {reason}"),
-            },
+            UpstreamError::Unreachable { server, mut reason } => {
+                reason.node = Some(node);
+                UpstreamError::Unreachable { server, reason }
+            }
             other => other,
         }
     }
@@ -451,7 +452,8 @@ impl PooledServer {
 
     /// The state, with the reason of a failure as this audience may read it.
     pub fn state_for(&self, audience: Audience) -> UpstreamState {
-        self.state_with(|error| error.for_audience(audience, Some(&self.config.transport.lock())))
+        let state = self.state_with(std::convert::identity);
+        state.for_audience(audience, Some(&self.config.transport.lock()))
     }
 
     /// The state, with the reason of a failure converted for its reader.
@@ -462,11 +464,15 @@ impl PooledServer {
                 progress: self.start_progress.lock().clone(),
             },
             ConnectionState::Ready(_) => UpstreamState::Ready,
-            ConnectionState::Waiting(pause) => UpstreamState::Waiting {
-                reason: for_reader(pause.error).to_string(),
-                attempts: pause.failures,
-                retry_in_ms: millis(pause.retry_at.saturating_duration_since(Instant::now())),
-            },
+            ConnectionState::Waiting(pause) => {
+                let failure = for_reader(pause.error).to_failure();
+                UpstreamState::Waiting {
+                    reason: failure.to_string(),
+                    unmasked_failure: Some(failure.into()),
+                    attempts: pause.failures,
+                    retry_in_ms: millis(pause.retry_at.saturating_duration_since(Instant::now())),
+                }
+            }
             ConnectionState::Stopped => UpstreamState::Stopped,
         }
     }
@@ -616,7 +622,7 @@ impl PooledServer {
     /// The error without the sensitive data that [guards](troupe_policy::guards) mask or refuse in results: errors can quote the
     /// server's output.
     pub fn masked(&self, error: UpstreamError) -> UpstreamError {
-        error.with_text(|text| self.masked_text(text))
+        error.map_server_text(|text| self.masked_text(text))
     }
 
     /// The same for the text of an error.
@@ -681,11 +687,14 @@ pub(in crate::upstream) fn as_login(
             TransportFailure::NeedsLogin
         }
         TransportFailure::Refused { status: 401, .. } if pooled_server.is_personal => {
-            TransportFailure::NotSent(format!(
-                "the server requires an account. Connect your account on the page My accounts, or with \
+            TransportFailure::NotSent(
+                Failure::described(format!(
+                    "the server requires an account. Connect your account on the page My accounts, or with \
                  `troupe account connect {}`",
-                pooled_server.name
-            ))
+                    pooled_server.name
+                ))
+                .into(),
+            )
         }
         failure => failure,
     }

@@ -16,11 +16,11 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 use troupe_protocol::cluster::Address;
 use troupe_protocol::error::Code;
+use troupe_protocol::failure::{Failure, FailureCause, FailureRemedy};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{Descriptor, ListKind, method};
 use troupe_protocol::server::ServerName;
-use troupe_protocol::server::audience::START_OR_MOVE;
 use troupe_protocol::upstream::UpstreamInfo;
 use troupe_protocol::wire::AsJson;
 
@@ -79,6 +79,23 @@ pub(super) enum RemoteCallError {
     /// The owner was lost while it executed the request.
     Lost(UpstreamError),
     Final(UpstreamError),
+}
+
+impl RemoteCallError {
+    /// The error with which the other node has answered.
+    fn answered(error: UpstreamError) -> Self {
+        match error {
+            UpstreamError::NoOwner {
+                code: Code::PlacedElsewhere,
+                ..
+            } => Self::Moving(error),
+            // The node handed the server over in the meantime, or does not know of it yet.
+            UpstreamError::Stopped(_) | UpstreamError::NoOwner { .. } | UpstreamError::NotFound(_) => {
+                Self::NotAsked(error)
+            }
+            _ => Self::Final(error),
+        }
+    }
 }
 
 impl RemoteServer {
@@ -235,7 +252,9 @@ impl RemoteServer {
         match answer {
             UpstreamResponse::Result(_) => Ok(RawReply::Result(self.raw(text)?)),
             UpstreamResponse::Error(_) => Ok(RawReply::Error(self.raw(text)?)),
-            UpstreamResponse::Text(_) | UpstreamResponse::Done => Err(self.unexpected(method)),
+            UpstreamResponse::Text(_) | UpstreamResponse::Done | UpstreamResponse::Failed(_) => {
+                Err(self.unexpected(method))
+            }
         }
     }
 
@@ -385,6 +404,9 @@ impl RemoteServer {
                     }
                 }
                 StreamItem::Part(PartialResponse::Piece(piece)) => self.append(&mut text, &piece)?,
+                StreamItem::End(Ok(UpstreamResponse::Failed(AsJson(error)))) => {
+                    return Err(RemoteCallError::answered(error.into()));
+                }
                 StreamItem::End(Ok(mut answer)) => {
                     if let UpstreamResponse::Result(rest)
                     | UpstreamResponse::Error(rest)
@@ -398,19 +420,7 @@ impl RemoteServer {
                     }
                     return Ok((answer, text));
                 }
-                StreamItem::End(Err(error)) => {
-                    return Err(match error {
-                        UpstreamError::NoOwner {
-                            code: Code::PlacedElsewhere,
-                            ..
-                        } => RemoteCallError::Moving(error),
-                        // The node handed the server over in the meantime, or does not know of it yet.
-                        UpstreamError::Stopped(_)
-                        | UpstreamError::NoOwner { .. }
-                        | UpstreamError::NotFound(_) => RemoteCallError::NotAsked(error),
-                        _ => RemoteCallError::Final(error),
-                    });
-                }
+                StreamItem::End(Err(error)) => return Err(RemoteCallError::answered(error)),
             }
         }
     }
@@ -469,7 +479,8 @@ impl RemoteServer {
                 server,
                 retryable: retry::is_idempotent(what),
                 method,
-                reason: format!("node {} disconnected", self.cluster.name_of(*node)),
+                reason: Failure::described(format!("node {} disconnected", self.cluster.name_of(*node)))
+                    .into(),
             }),
             ClusterError::Overloaded { .. } => RemoteCallError::Final(UpstreamError::Overloaded {
                 server,
@@ -477,24 +488,23 @@ impl RemoteServer {
             }),
             _ if error.is_harmless_to_repeat() => RemoteCallError::NotAsked(UpstreamError::NoOwner {
                 server,
-                reason: self.reason(&error),
+                reason: self.reason(&error).into(),
                 code: error.code(),
             }),
             _ => RemoteCallError::Final(UpstreamError::NoOwner {
                 server,
-                reason: self.reason(&error),
+                reason: self.reason(&error).into(),
                 code: error.code(),
             }),
         }
     }
 
     /// The reason without the address: the whole error names the server already.
-    fn reason(&self, error: &ClusterError) -> String {
+    fn reason(&self, error: &ClusterError) -> Failure {
         match error {
-            ClusterError::Elsewhere { detail, .. } => {
-                why_away(&self.cluster, &self.name).unwrap_or_else(|| format!("{detail}; retry"))
-            }
-            error => self.cluster.describe(error),
+            ClusterError::Elsewhere { detail, .. } => why_away(&self.cluster, &self.name)
+                .unwrap_or_else(|| Failure::described(detail).with_advice("retry")),
+            error => Failure::described(self.cluster.describe(error)),
         }
     }
 
@@ -545,19 +555,25 @@ pub(super) fn route(
 }
 
 /// Why no node runs a server whose node is away, and what to do.
-pub(super) fn why_away(cluster: &ClusterHandle, name: &ServerName) -> Option<String> {
+pub(super) fn why_away(cluster: &ClusterHandle, name: &ServerName) -> Option<Failure> {
     let placement = cluster.placement_of(name.as_str())?;
     let node = *placement.nodes.first()?;
     let stays = placement.stays.as_ref()?;
     if cluster.membership().is_alive(node) {
         return None;
     }
-    let remedy = format!("`troupe server move {name} NODE --leave-files`");
-    Some(match cluster.membership().members.get(&node) {
-        Some(member) => format!(
-            "its node {} is away, and {stays}{START_OR_MOVE}{remedy}",
-            member.name
-        ),
-        None => format!("its node is not a member of this cluster, and {stays}. Run {remedy}"),
-    })
+    let node = cluster
+        .membership()
+        .members
+        .get(&node)
+        .map(|member| member.name.to_string());
+    let remedy = FailureRemedy::Move {
+        server: name.clone(),
+        may_start_node: node.is_some(),
+    };
+    Some(
+        Failure::new(FailureCause::NodeAway { node })
+            .with_server_text(stays)
+            .with_remedy(remedy),
+    )
 }

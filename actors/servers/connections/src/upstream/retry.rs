@@ -120,7 +120,7 @@ mod tests {
         let lost = UpstreamError::Died {
             server: server.clone(),
             method: method::TOOLS_CALL.to_owned(),
-            reason: "the connection was closed".to_owned(),
+            reason: "the connection was closed".into(),
             retryable: false,
         };
         assert!(!lost.is_certainly_not_executed());

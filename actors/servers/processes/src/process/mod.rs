@@ -11,8 +11,8 @@ use std::time::Duration;
 use process_wrap::tokio::{ChildWrapper, CommandWrap};
 use secrecy::{ExposeSecret, SecretString};
 use tokio::process::{ChildStderr, ChildStdin, ChildStdout, Command};
-use troupe_outbound::on_path;
-use troupe_protocol::sandbox::{INSTALLATION_FAILED, SANDBOX_FAILED};
+use troupe_outbound::command_not_found;
+use troupe_protocol::failure::{Failure, FailureCause, FailureRemedy};
 use troupe_sandbox::ConfinedProgram;
 
 use crate::process::orphans::{OrphanGuard, RecordGuard};
@@ -30,26 +30,49 @@ const CLEANUP_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Why a process could not be started.
 #[derive(Debug, thiserror::Error)]
+#[error("{}", self.to_failure())]
 pub enum SpawnError {
     /// The command does not exist.
-    #[error("command {command:?} was not found{}", on_path(command, path))]
-    NotFound { command: String, path: String },
+    NotFound {
+        command: String,
+        path: String,
+    },
     /// The operating system refused.
-    #[error("command {command:?} cannot be started ({reason})")]
-    Refused { command: String, reason: String },
+    Refused {
+        command: String,
+        reason: String,
+    },
     /// The server's MCP bundle cannot be used.
-    #[error("{0}")]
     Bundle(String),
     /// The server's files are not on this node.
-    #[error("{0}")]
     Files(String),
-    #[error("{SANDBOX_FAILED}: {0}")]
     Sandbox(String),
-    #[error("{INSTALLATION_FAILED} ({0})")]
+    /// The sandbox needs user namespaces for its allowed hosts, and these steps on the node give it some.
+    HostsNotEnforceable {
+        steps: String,
+    },
     Packages(String),
 }
 
 impl SpawnError {
+    /// The reasons can name the server's paths and packages, so they count as its text.
+    pub fn to_failure(&self) -> Failure {
+        match self {
+            Self::NotFound { command, path } => command_not_found(command, path),
+            Self::Refused { command, reason } => Failure::new(FailureCause::CommandRefused {
+                command: command.clone(),
+            })
+            .with_server_text(reason),
+            Self::Bundle(reason) | Self::Files(reason) => Failure::quoted(reason),
+            Self::Sandbox(detail) => Failure::new(FailureCause::Sandbox {
+                detail: Some(detail.clone()),
+            }),
+            Self::HostsNotEnforceable { steps } => Failure::new(FailureCause::HostsNotEnforceable)
+                .with_remedy(FailureRemedy::OnNode { steps: steps.clone() }),
+            Self::Packages(reason) => Failure::new(FailureCause::Installation).with_server_text(reason),
+        }
+    }
+
     pub fn refused(command: &str, reason: String) -> Self {
         Self::Refused {
             command: command.to_owned(),

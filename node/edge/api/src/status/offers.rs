@@ -7,7 +7,6 @@ use std::sync::Arc;
 use serde::Deserialize;
 use troupe_edge::Caller;
 use troupe_monitoring::history::{ActiveServer, ActiveServers, ServerKind, StartObstacle};
-use troupe_outbound::UpstreamError;
 use troupe_protocol::access::SecretName;
 use troupe_protocol::error::Code;
 use troupe_protocol::health::HealthStatus;
@@ -86,14 +85,12 @@ pub(crate) fn offer_without_tools(state: &ApiState, entry: &ServerEntry) -> Acti
         // The error of a lost connection has no code.
         if offer.crashes.is_some() && report.last_error_code.is_none() {
             // Another node reports the loss as the reason why it is not connected, which is over by now.
-            let unreachable = UpstreamError::Unreachable {
-                server: entry.name.clone(),
-                reason: String::new(),
-            };
-            let reason = report.last_error.as_deref();
-            let reason = reason.map(|text| text.strip_prefix(&unreachable.to_string()).unwrap_or(text));
-            offer.crash_reason =
-                reason.map(|reason| Audience::Others.message(reason, operation.transport.as_ref()));
+            offer.crash_reason = report.last_failure().map(|mut failure| {
+                failure.context = None;
+                failure
+                    .for_audience(Audience::Others, operation.transport.as_ref())
+                    .to_string()
+            });
         }
         if report.status == HealthStatus::Online {
             offer.checked_us = report.last_probe.map_or(0, micros);

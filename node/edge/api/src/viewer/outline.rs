@@ -221,6 +221,7 @@ fn of_problem(problem: Problem) -> Problem {
         code: problem.code,
         instance: None,
         correlation_id: problem.correlation_id,
+        failure: None,
         sandbox_refusal: None,
         requires: None,
         reason: None,

@@ -6,6 +6,7 @@ use std::sync::OnceLock;
 use futures::future::BoxFuture;
 use tokio::time::Instant;
 use troupe_protocol::error::Code;
+use troupe_protocol::failure::Failure;
 use troupe_protocol::health::{HealthReport, HealthStatus};
 use troupe_protocol::mcp::Era;
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
@@ -109,7 +110,7 @@ impl ProbeTransport for WorldReach {
             let began = *self.0.began.get_or_init(Instant::now);
             self.0.probes.lock().push((name.clone(), began.elapsed()));
             let failure = |code, is_lasting, is_starting| ProbeFailure {
-                reason: format!("{code:?}"),
+                reason: Failure::described(format!("{code:?}")).into(),
                 search_path: None,
                 code,
                 is_lasting,
@@ -120,7 +121,7 @@ impl ProbeTransport for WorldReach {
                     let ms = if let Fate::Answers(ms) = fate { ms } else { 1 };
                     tokio::time::sleep(Duration::from_millis(ms)).await;
                     let rejection = ProbeRejection {
-                        reason: "tools/list failed: Unauthorized".to_owned(),
+                        reason: "tools/list failed: Unauthorized".into(),
                         code: Code::UpstreamProtocol,
                     };
                     Ok(ProbeSuccess {

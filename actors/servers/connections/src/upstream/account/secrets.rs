@@ -8,6 +8,7 @@ use futures::stream::BoxStream;
 use secrecy::SecretString;
 use troupe_protocol::access::{SecretName, SecretTemplate, TemplateError};
 use troupe_protocol::error::Code;
+use troupe_protocol::failure::Failure;
 use troupe_protocol::server::{ServerName, Transport};
 use troupe_runtime::Deadline;
 
@@ -37,7 +38,7 @@ impl SecretSource for AccountSecrets {
             resolved.map_err(|failure| match failure.code {
                 Code::SecretNotFound if template.secrets().iter().any(is_missing) => SecretFailure {
                     code: Code::AccountNeeded,
-                    reason: "the account is not connected".to_owned(),
+                    reason: "the account is not connected".into(),
                 },
                 _ => failure,
             })
@@ -98,6 +99,6 @@ impl SecretSource for AccountSecrets {
 fn invalid(error: &TemplateError) -> SecretFailure {
     SecretFailure {
         code: Code::InvalidSecretTemplate,
-        reason: error.to_string(),
+        reason: Failure::quoted(error).into(),
     }
 }

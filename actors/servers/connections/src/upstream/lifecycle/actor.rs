@@ -285,7 +285,7 @@ impl UpstreamActor {
         }
         let error = self.pooled_server.masked(error);
         // Polling makes up to 40 attempts per second, and each report notifies all clients of changed lists.
-        let is_same = |last: &UpstreamError| last.to_string() == error.to_string();
+        let is_same = |last: &UpstreamError| *last == error;
         if !(self.lifecycle.polls_at(now) && self.last_error.as_ref().is_some_and(is_same)) {
             self.report_failure(&error);
         }
@@ -294,7 +294,7 @@ impl UpstreamActor {
     }
 
     fn report_failure(&self, error: &UpstreamError) {
-        let reason = error.clone().without_search_path().to_string();
+        let reason = Box::new(error.clone().without_search_path().to_failure());
         self.pooled_server
             .log
             .begin_phase(&format!("not connected: {reason}"));
@@ -344,7 +344,7 @@ impl UpstreamActor {
                 if current.is_process() && !self.pooled_server.processes.were_just_killed() {
                     self.crashes.crashed(clock::now());
                 }
-                let reason = self.pooled_server.masked_text(reason);
+                let reason = Box::new(reason.map_server_text(|text| self.pooled_server.masked_text(text)));
                 let server = self.pooled_server.name.clone();
                 let error = UpstreamError::Unreachable {
                     server: server.clone(),
@@ -365,7 +365,7 @@ impl UpstreamActor {
         match turn {
             CircuitTransition::Opened => {
                 tracing::warn!(%server, "circuit opened: all recent calls failed");
-                let reason = "circuit opened: all recent calls failed".to_owned();
+                let reason = "circuit opened: all recent calls failed".into();
                 self.emit(UpstreamEvent::Down { server, reason });
             }
             CircuitTransition::Closed => tracing::info!(%server, "circuit closed: calls succeed again"),

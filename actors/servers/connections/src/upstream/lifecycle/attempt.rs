@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use troupe_outbound::UpstreamError;
 use troupe_protocol::error::Code;
+use troupe_protocol::failure::Failure;
 use troupe_runtime::Deadline;
 
 use super::connect::{ConnectFailure, connect, connect_error};
@@ -33,6 +34,7 @@ pub(super) async fn run(
     if pooled_server.config.is_process()
         && let Err(reason) = pooled_server.processes.before_start().await
     {
+        let reason = Failure::quoted(reason).into();
         return Err(UpstreamError::Unreachable { server, reason });
     }
     let transport = pooled_server.transport_to_connect();

@@ -7,6 +7,7 @@ use troupe_adapters::grpc::{self, GrpcServer};
 use troupe_adapters::openapi::{Document, OpenApiAccess, OpenApiServer};
 use troupe_outbound::UpstreamError;
 use troupe_outbound::{BuiltinServer, caller_name, http_client};
+use troupe_protocol::failure::Failure;
 use troupe_protocol::mcp::{Era, method};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::upstream::UpstreamInfo;
@@ -14,7 +15,7 @@ use troupe_runtime::blocking;
 use troupe_runtime::{Deadline, boxed_future};
 
 use super::greeting::{PendingRefusal, greet_http, greet_stdio, initialize_sse};
-use crate::upstream::failure::TransportFailure;
+use crate::upstream::failure::{TransportFailure, start_remedy};
 use crate::upstream::transport::connection::{Connection, TransportLink};
 use crate::upstream::transport::connection_context::ConnectionContext;
 use crate::upstream::transport::dependencies::ConnectionDependencies;
@@ -69,7 +70,7 @@ impl From<SpawnError> for ConnectFailure {
     fn from(error: SpawnError) -> Self {
         match error {
             SpawnError::NotFound { command, path } => Self::CommandNotFound { command, path },
-            refused => Self::Other(TransportFailure::NotSent(refused.to_string())),
+            refused => Self::Other(TransportFailure::NotSent(refused.to_failure().into())),
         }
     }
 }
@@ -155,13 +156,9 @@ async fn connect_once(
             if let Some(refused) = refusal.take() {
                 return Err(refused.into());
             }
-            let last_words = dependencies.log.last_words();
-            let said = if last_words.is_empty() {
-                String::new()
-            } else {
-                format!(". Last output: {last_words}")
-            };
-            Err(TransportFailure::NotSent(format!("{}{said}", dependencies.startup.timeout_reason())).into())
+            let timeout = dependencies.startup.timeout_failure();
+            let timeout = timeout.with_last_output(dependencies.log.last_words(), false);
+            Err(TransportFailure::NotSent(timeout.into()).into())
         });
     if let Ok(connection) = &mut connected {
         connection.has_caller_placeholder = endpoint
@@ -191,10 +188,7 @@ async fn connect_once(
     connected.map_err(|failure| match failure {
         ConnectFailure::Other(failure) => {
             let log = &dependencies.log;
-            failure
-                .with_sandbox_refusal(log.start_obstacle())
-                .redacted(log)
-                .into()
+            failure.with_remedy(start_remedy(log)).redacted(log).into()
         }
         not_found @ ConnectFailure::CommandNotFound { .. } => not_found,
     })
@@ -230,7 +224,7 @@ async fn connect_in_either_era(
             } else {
                 Era::Legacy
             };
-            tracing::debug!(server = %dependencies.calls.server(), %other, reason = failure.reason(), "trying the other protocol generation");
+            tracing::debug!(server = %dependencies.calls.server(), %other, reason = %failure.reason(), "trying the other protocol generation");
             // The first failure explains more than that of a guess.
             connect_in(Some(other))
                 .await
@@ -367,9 +361,9 @@ async fn connect_grpc(
         dependencies.options.ca_certificate.as_deref(),
         dependencies.settings.message_bytes_max,
     );
-    let server = connecting
-        .await
-        .map_err(|cause| TransportFailure::NotSent(http_client::with_remedy(cause)))?;
+    let server = connecting.await.map_err(|cause| {
+        TransportFailure::NotSent(Failure::quoted(http_client::with_remedy(cause)).into())
+    })?;
     for note in server.notes().iter().take(NOTES_MAX) {
         dependencies.log.note(note);
     }
@@ -388,10 +382,8 @@ async fn read_openapi(
         ..OpenApiAccess::clone(access)
     };
     let reading = blocking(move || OpenApiServer::new(&Document::read(&document)?, &access));
-    let read = reading
-        .await
-        .map_err(|error| TransportFailure::Protocol(error.to_string()))?;
-    let server = read.map_err(|error| TransportFailure::Protocol(error.to_string()))?;
+    let read = reading.await.map_err(TransportFailure::quoted_violation)?;
+    let server = read.map_err(TransportFailure::quoted_violation)?;
     for note in server.notes().iter().take(NOTES_MAX) {
         dependencies.log.note(note);
     }

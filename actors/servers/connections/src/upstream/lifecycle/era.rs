@@ -2,7 +2,8 @@
 
 use serde::Deserialize;
 use serde_json::Value;
-use troupe_outbound::http_error::describe_error;
+use troupe_outbound::http_error::handshake_rejection;
+use troupe_protocol::failure::Failure;
 use troupe_protocol::jsonrpc::{ErrorObject, RawReply};
 use troupe_protocol::mcp::{self, Era, ProtocolVersion, meta};
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
@@ -20,9 +21,9 @@ pub(in crate::upstream) enum DiscoverOutcome {
     /// The server is modern and speaks our revision.
     Modern(UpstreamInfo),
     /// The server is modern and rejects the connection.
-    Refused(String),
+    Refused(Box<Failure>),
     /// The server rejected the version of the request, though it names it as supported. The request is repeated once.
-    AskedAgain(String),
+    AskedAgain(Box<Failure>),
     /// The server is legacy and needs `initialize`.
     Legacy,
 }
@@ -65,9 +66,12 @@ pub(in crate::upstream) fn judge_discover(reply: &RawReply) -> DiscoverOutcome {
         RawReply::Error(error) => match ErrorObject::read(error) {
             Some(error) if error.code == mcp::code::UNSUPPORTED_PROTOCOL_VERSION => {
                 let supported = supported_in(&error);
-                judge_versions(&supported).unwrap_or(DiscoverOutcome::AskedAgain(error.message))
+                judge_versions(&supported)
+                    .unwrap_or_else(|| DiscoverOutcome::AskedAgain(Failure::quoted(error.message).into()))
             }
-            Some(error) if mcp::code::is_modern(error.code) => DiscoverOutcome::Refused(error.message),
+            Some(error) if mcp::code::is_modern(error.code) => {
+                DiscoverOutcome::Refused(Failure::quoted(error.message).into())
+            }
             _ => DiscoverOutcome::Legacy,
         },
     }
@@ -86,10 +90,10 @@ fn judge_versions(supported: &[String]) -> Option<DiscoverOutcome> {
     } else if speaks(Era::Legacy) {
         Some(DiscoverOutcome::Legacy)
     } else {
-        Some(DiscoverOutcome::Refused(format!(
-            "Troupe supports none of the server's protocol versions ({})",
-            supported.join(", ")
-        )))
+        let failure = Failure::described("Troupe supports none of the server's protocol versions");
+        Some(DiscoverOutcome::Refused(
+            failure.with_server_text(supported.join(", ")).into(),
+        ))
     }
 }
 
@@ -116,20 +120,21 @@ pub(in crate::upstream) fn judge_initialize(
     let result = match reply {
         RawReply::Result(result) => result,
         RawReply::Error(error) => {
-            let words = describe_error(error);
-            return Err(TransportFailure::Protocol(format!(
-                "the server rejected `initialize` ({words})"
-            )));
+            return Err(TransportFailure::Protocol(
+                handshake_rejection("`initialize`", error).into(),
+            ));
         }
     };
     let result: InitializeResult = serde_json::from_str(result.get()).map_err(|error| {
-        TransportFailure::Protocol(format!("the response to `initialize` is invalid ({error})"))
+        TransportFailure::Protocol(
+            Failure::described("the response to `initialize` is invalid")
+                .with_server_text(error)
+                .into(),
+        )
     })?;
     let version = match result.protocol_version.as_str() {
         BEFORE_FIRST_RELEASE => ProtocolVersion::V2024_11_05,
-        version => version
-            .parse()
-            .map_err(|error| TransportFailure::Protocol(format!("{error}")))?,
+        version => version.parse().map_err(TransportFailure::quoted_violation)?,
     };
     let info = UpstreamInfo {
         era: Era::Legacy,
@@ -216,10 +221,13 @@ mod tests {
             );
         }
         let ours = error(r#"{"code":-32022,"message":"x","data":{"supported":["2026-07-28"]}}"#);
-        assert_eq!(judge_discover(&ours), DiscoverOutcome::AskedAgain("x".to_owned()));
+        assert_eq!(
+            judge_discover(&ours),
+            DiscoverOutcome::AskedAgain(Failure::quoted("x").into())
+        );
         let newer = error(r#"{"code":-32022,"message":"x","data":{"supported":["2031-01-01"]}}"#);
         assert!(
-            matches!(judge_discover(&newer), DiscoverOutcome::Refused(reason) if reason.contains("2031-01-01"))
+            matches!(judge_discover(&newer), DiscoverOutcome::Refused(reason) if reason.server_text.contains("2031-01-01"))
         );
         assert!(matches!(
             judge_discover(&error(r#"{"code":-32020,"message":"x"}"#)),

@@ -254,7 +254,7 @@ async fn resume_http(
     session: &ResumableSession,
 ) -> Result<(Dialect, UpstreamInfo), TransportFailure> {
     let version = session.info.protocol_version.parse();
-    let version = version.map_err(|error| TransportFailure::Protocol(format!("{error}")))?;
+    let version = version.map_err(TransportFailure::quoted_violation)?;
     let dialect = Dialect { version };
     link.set_dialect(dialect);
     link.resume_session(&session.id)?;

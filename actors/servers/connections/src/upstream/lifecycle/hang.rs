@@ -7,6 +7,7 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
+use troupe_protocol::failure::Failure;
 
 use crate::upstream::pooled_server::PooledServer;
 use crate::upstream::transport::connection_context::ConnectionContext;
@@ -23,10 +24,10 @@ pub(in crate::upstream) async fn watch(
     loop {
         context.abandoned.notified().await;
         if stays_silent(&server, &context, silence / STEPS).await {
-            return context.lost(&format!(
+            return context.lost(Failure::described(format!(
                 "the process has answered no request for {} ms (upstream.hang_timeout_ms), so Troupe restarts it",
                 silence.as_millis()
-            ));
+            )));
         }
     }
 }

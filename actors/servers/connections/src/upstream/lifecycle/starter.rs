@@ -10,6 +10,7 @@ use tokio::time::Instant;
 use troupe_cluster::{ActorLocation, NoOwnerReason};
 use troupe_outbound::UpstreamError;
 use troupe_protocol::error::Code;
+use troupe_protocol::failure::Failure;
 use troupe_protocol::server::{Audience, ServerName, Transport};
 use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, Mailbox, OpaqueArc, StartChildError};
 
@@ -94,7 +95,7 @@ impl ConnectionStarter {
         }
         Err(UpstreamError::NoOwner {
             server: name.clone(),
-            reason: "the server is moving between nodes; retry".to_owned(),
+            reason: "the server is moving between nodes; retry".into(),
             code: Code::PlacedElsewhere,
         })
     }
@@ -198,7 +199,7 @@ impl ConnectionStarter {
         let started = self.start(child.stop_within(STOP_TIMEOUT)).await;
         started.map_err(|error| UpstreamError::Unreachable {
             server: name.clone(),
-            reason: error.to_string(),
+            reason: Failure::described(error.to_string()).into(),
         })?;
         connection_pool.insert(&pooled_server);
         Ok(pooled_server)
@@ -310,10 +311,10 @@ impl ConnectionStarter {
         if ended.len() == connections.len() {
             self.connection_pool.announced_list_changes.forget(name);
             let server = name.clone();
-            let _ = self
-                .connection_pool
-                .events
-                .send(UpstreamEvent::Down { server, reason });
+            let _ = self.connection_pool.events.send(UpstreamEvent::Down {
+                server,
+                reason: Failure::described(reason).into(),
+            });
         }
     }
 

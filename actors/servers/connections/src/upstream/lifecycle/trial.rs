@@ -7,6 +7,7 @@ use troupe_protocol::mcp::{ListKind, ToolDescriptor};
 use troupe_runtime::Deadline;
 
 use crate::upstream::failure::TransportFailure;
+use crate::upstream::failure::start_remedy;
 use crate::upstream::pooled_server::lists::{ITEMS_MAX, PAGES_MAX, params_with_cursor, read_page};
 use crate::upstream::transport::connection::Connection;
 use crate::upstream::transport::dependencies::ConnectionDependencies;
@@ -25,7 +26,7 @@ pub(in crate::upstream) async fn tools(
         let reply = connection
             .own_request(&dependencies.calls, method, params.as_deref(), deadline)
             .await;
-        let reply = reply.map_err(|failure| failure.with_sandbox_refusal(dependencies.log.start_obstacle()));
+        let reply = reply.map_err(|failure| failure.with_remedy(start_remedy(&dependencies.log)));
         let page = match reply? {
             RawReply::Result(result) => read_page(ListKind::Tools, &result),
             RawReply::Error(error) => {

@@ -15,6 +15,7 @@ use troupe_policy::stored_results::{CallClaim, LongCallOutcome, LongCallRecord, 
 use troupe_policy::{CallContext, CallPermit};
 use troupe_protocol::call_approval::ApprovalId;
 use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::failure::Failure;
 use troupe_protocol::jsonrpc::{RawMessage, RawReply};
 use troupe_protocol::mcp::{Era, method};
 use troupe_protocol::retry::Backoff;
@@ -350,14 +351,14 @@ impl LongCallRunner {
             reply = Err(UpstreamError::OutcomeUnknown {
                 server: order.server.clone(),
                 tool: self.claimed.tool.clone(),
-                reason: "the server was unreachable when the call timed out".to_owned(),
+                reason: "the server was unreachable when the call timed out".into(),
             });
         }
         if self.is_interrupted_by_rename(pool, &reply).await {
             reply = Err(UpstreamError::OutcomeUnknown {
                 server: order.server.clone(),
                 tool: self.claimed.tool.clone(),
-                reason: "the server was renamed while the call ran".to_owned(),
+                reason: "the server was renamed while the call ran".into(),
             });
         }
         Ok(LongCallOutcome {
@@ -466,14 +467,13 @@ impl LongCallRunner {
                 retryable: false,
                 ..
             }) => reason,
-            Err(UpstreamError::DeadlineExceeded { waited_ms, .. }) => {
-                format!(
-                    "the server did not respond within {waited_ms} ms (--call-timeout or --tool-timeout of \
+            Err(UpstreamError::DeadlineExceeded { waited_ms, .. }) => Failure::described(format!(
+                "the server did not respond within {waited_ms} ms (--call-timeout or --tool-timeout of \
                      `troupe server set`)"
-                )
-            }
+            ))
+            .into(),
             // The record is not cancelled, so the server was stopped or removed, or an operator has ended the request.
-            Err(UpstreamError::Cancelled { .. }) => "the request was cancelled while it ran".to_owned(),
+            Err(UpstreamError::Cancelled { .. }) => "the request was cancelled while it ran".into(),
             reply => return reply,
         };
         let tool = request.subject();

@@ -22,7 +22,7 @@ const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(5);
 pub(in crate::upstream) fn moving_away(server: &ServerName) -> UpstreamError {
     UpstreamError::NoOwner {
         server: server.clone(),
-        reason: "the server is moving between nodes; retry".to_owned(),
+        reason: "the server is moving between nodes; retry".into(),
         code: Code::PlacedElsewhere,
     }
 }

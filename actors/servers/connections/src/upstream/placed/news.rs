@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use tokio::sync::broadcast;
 use troupe_cluster::shared_status::StatusRpc;
+use troupe_protocol::failure::Failure;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Ticker;
@@ -119,7 +120,8 @@ impl StatusReader for NewsReader {
             .change(|known| RemoteStatuses::node_gone(known, node));
         let name = connection_pool.cluster.name_of(node);
         for server in were_ready {
-            let reason = format!("node {name}, which ran the server, disconnected");
+            let reason =
+                Failure::described(format!("node {name}, which ran the server, disconnected")).into();
             self.emit(UpstreamEvent::Down { server, reason });
         }
     }

@@ -9,6 +9,7 @@ use troupe_cluster::{ActorLocation, NoOwnerReason};
 use troupe_outbound::UpstreamError;
 use troupe_policy::{CALLS, CallGate};
 use troupe_protocol::error::Code;
+use troupe_protocol::failure::Failure;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{Descriptor, ListKind};
@@ -474,10 +475,10 @@ fn place_of(
     identity: &ConnectionIdentity,
     replica: Option<NodeId>,
 ) -> ServerLocation {
-    let no_owner = |code: Code, reason: &str| {
+    let no_owner = |code: Code, reason: Failure| {
         ServerLocation::Nowhere(UpstreamError::NoOwner {
             server: name.clone(),
-            reason: reason.to_owned(),
+            reason: reason.into(),
             code,
         })
     };
@@ -487,16 +488,17 @@ fn place_of(
         ActorLocation::At(node, _) => ServerLocation::At(node),
         ActorLocation::Nowhere(NoOwnerReason::NoLease) => no_owner(
             Code::NoQuorum,
-            "this node cannot reach a majority of the cluster; retry later",
+            "this node cannot reach a majority of the cluster; retry later".into(),
         ),
-        ActorLocation::Nowhere(NoOwnerReason::Moving) => {
-            no_owner(Code::PlacedElsewhere, "the server is moving between nodes; retry")
-        }
+        ActorLocation::Nowhere(NoOwnerReason::Moving) => no_owner(
+            Code::PlacedElsewhere,
+            "the server is moving between nodes; retry".into(),
+        ),
         ActorLocation::Nowhere(NoOwnerReason::NobodyUp) => no_owner(
             Code::PlacedElsewhere,
-            why_away(cluster, name)
-                .as_deref()
-                .unwrap_or("no node is available to run the server; retry when another node is online"),
+            why_away(cluster, name).unwrap_or_else(|| {
+                "no node is available to run the server; retry when another node is online".into()
+            }),
         ),
     }
 }

@@ -329,11 +329,11 @@ mod tests {
         assert_eq!(CallOutcome::of(&refused(500)), CallOutcome::Works);
         assert_eq!(CallOutcome::of(&refused(502)), CallOutcome::Fails);
         assert_eq!(
-            CallOutcome::of(&TransportFailure::Lost(String::new())),
+            CallOutcome::of(&TransportFailure::Lost("the connection was closed".into())),
             CallOutcome::Fails
         );
         assert_eq!(
-            CallOutcome::of(&TransportFailure::NotSent(String::new())),
+            CallOutcome::of(&TransportFailure::NotSent("the connection was closed".into())),
             CallOutcome::Nothing
         );
     }

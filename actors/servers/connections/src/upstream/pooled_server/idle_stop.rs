@@ -86,7 +86,9 @@ async fn read_recording(
                 recording.lists.insert(kind, GivenList { items, is_private });
             }
             Err(UpstreamError::Rejected { reason, .. } | UpstreamError::Protocol { reason, .. }) => {
-                recording.rejections.insert(kind.method().to_owned(), reason);
+                recording
+                    .rejections
+                    .insert(kind.method().to_owned(), reason.without_remedies().to_string());
             }
             Err(error) => return Err(error),
         }

@@ -10,9 +10,10 @@ use parking_lot::Mutex;
 use serde_json::value::RawValue;
 use tokio::time::Instant;
 use troupe_outbound::UpstreamError;
-use troupe_outbound::http_error::describe_error;
+use troupe_outbound::http_error::rejection;
 use troupe_protocol::access::{ToolAnnotation, ToolAnnotations};
 use troupe_protocol::error::Code;
+use troupe_protocol::failure::Failure;
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits};
 use troupe_protocol::jsonrpc::{self, ErrorObject, RawReply, string_of};
 use troupe_protocol::mcp::{Descriptor, ListKind};
@@ -378,20 +379,20 @@ pub(in crate::upstream) async fn read_pages(
         let page = match reply {
             RawReply::Result(result) => read_page(kind, &result).ok_or_else(|| UpstreamError::Protocol {
                 server: pooled_server.name.clone(),
-                reason: format!(
+                reason: Failure::described(format!(
                     "the response to {} has no array {:?}",
                     kind.method(),
                     kind.member()
-                ),
+                ))
+                .into(),
             })?,
             // The server declared a list that it does not have, or lists resources but no templates.
             RawReply::Error(error) if is_method_not_found(&error) => break,
             RawReply::Error(error) => {
-                let words = describe_error(&error);
                 return Err(UpstreamError::Rejected {
                     server: pooled_server.name.clone(),
                     method: kind.method().to_owned(),
-                    reason: words,
+                    reason: rejection(&error).into(),
                     code: Code::UpstreamProtocol,
                 });
             }

@@ -10,6 +10,7 @@ use std::path::PathBuf;
 use serde_json::Value;
 use troupe_policy::guards::with_notice;
 use troupe_policy::{CALLS, is_server_error};
+use troupe_protocol::failure::FailureRemedy;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::method;
 use troupe_protocol::sandbox::{PermissionKind, SandboxRefusal};
@@ -65,7 +66,7 @@ pub(super) fn with_refusals(
         .flat_map(|path| refusals.presumed(path, may_lack_write));
     match (outcome, refusal_notice(pooled_server, refusals, call, presumed)) {
         (Ok(reply), Some(notice)) => Ok(with_notice(reply, notice)),
-        (outcome, notice) => outcome.map_err(|lost| lost.with_sandbox_refusal(notice)),
+        (outcome, notice) => outcome.map_err(|lost| lost.with_remedy(notice.map(FailureRemedy::advice))),
     }
 }
 
@@ -81,14 +82,14 @@ fn refusal_notice(
     let params = call.params?.get();
     let mut shown = Vec::new();
     let mut has_withheld = false;
-    let messages = audience.messages(Some(&*pooled_server.config.transport.lock()));
+    let mask = audience.text_mask(Some(&*pooled_server.config.transport.lock()));
     for refusal in without_unrelated_hosts(refusals.since(began.into_std()), params) {
         let subject = refusal.subject();
         if refusal.kind() != PermissionKind::Host {
             if is_alone && audience == Audience::Administrators {
                 shown.push(refusal);
             }
-        } else if (is_alone && messages.of(&subject) == subject) || names_host(params, &subject) {
+        } else if (is_alone && mask.apply(&subject) == subject) || names_host(params, &subject) {
             shown.push(refusal);
         } else {
             has_withheld = true;

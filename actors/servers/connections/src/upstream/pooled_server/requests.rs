@@ -16,6 +16,7 @@ use troupe_outbound::UpstreamError;
 use troupe_outbound::caller_name::CallerHeaders;
 use troupe_policy::{CALLS, is_server_error};
 use troupe_protocol::error::Code;
+use troupe_protocol::failure::Failure;
 use troupe_protocol::jsonrpc::{ErrorObject, RawReply};
 use troupe_protocol::mcp::{ClientCapabilities, ListKind, code as mcp_code, method};
 use troupe_runtime::trace::export::AttributeValue;
@@ -438,7 +439,8 @@ impl PooledServer {
         let fault = self.lists.fault_of(tool)?;
         Some(UpstreamError::Protocol {
             server: self.name.clone(),
-            reason: format!("tool {tool} cannot be called over HTTP, because {fault}"),
+            reason: Failure::described(format!("tool {tool} cannot be called over HTTP, because {fault}"))
+                .into(),
         })
     }
 
@@ -515,7 +517,9 @@ impl PooledServer {
             TransportFailure::NotSent(_) if self.phase.is_moving() => {
                 UpstreamError::Stopped(self.name.clone())
             }
-            failure => self.masked(as_login(self, failure).into_error(&self.name, method)),
+            failure => {
+                self.masked(as_login(self, failure.redacted(&self.log)).into_error(&self.name, method))
+            }
         })
     }
 }

@@ -3,8 +3,8 @@
 use std::fmt;
 
 use troupe_outbound::UpstreamError;
-use troupe_outbound::http_error::HttpError;
 use troupe_policy::is_tool_error;
+use troupe_protocol::failure::Failure;
 use troupe_protocol::id::ActorPath;
 use troupe_protocol::jsonrpc::{ErrorObject, RawReply};
 use troupe_protocol::mcp::method::has_public_name;
@@ -54,8 +54,8 @@ pub(in crate::upstream) fn outcome_of(reply: &Result<RawReply, UpstreamError>) -
             None => SERVER_ERROR.to_owned(),
         },
         Err(UpstreamError::Cancelled { .. }) => return Outcome::Cancelled,
-        Err(error) => match error.server_reason().and_then(HttpError::find_in) {
-            Some(HttpError { status, .. }) => format!("{}: HTTP {status}", error.code()),
+        Err(error) => match error.server_failure().and_then(Failure::http_status) {
+            Some(status) => format!("{}: HTTP {status}", error.code()),
             None => format!("{}: {}", error.code(), error.code().entry().title),
         },
     };

@@ -102,11 +102,10 @@ impl RemoteStatuses {
                 server: server.clone(),
                 era: info.era,
             }),
-            UpstreamState::Waiting { reason, .. } => Some(UpstreamEvent::Down {
+            state => state.failure().map(|failure| UpstreamEvent::Down {
                 server: server.clone(),
-                reason: reason.clone(),
+                reason: failure.into(),
             }),
-            _ => None,
         };
         let info = info.or_else(|| before.and_then(|before| before.info.clone()));
         let news = RemoteServerStatus {

@@ -6,8 +6,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use troupe_cluster::EntityRequest;
 use troupe_cluster::Rpc;
-use troupe_outbound::UpstreamError;
+use troupe_outbound::{StructuredError, UpstreamError};
 use troupe_protocol::access::Principal;
+use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::mcp::{ListKind, LogLevel};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::wire::AsJson;
@@ -145,10 +146,20 @@ pub(in crate::upstream) enum UpstreamResponse {
     /// Any other text that was requested.
     Text(String),
     Done,
+    /// In place of the error of an [`UpstreamResult`], from format 7 on.
+    Failed(AsJson<StructuredError>),
 }
 
 /// The answers of the node that runs a server.
 pub(in crate::upstream) type UpstreamResult = Result<UpstreamResponse, UpstreamError>;
+
+/// The answer in the newest form that all nodes read.
+pub(in crate::upstream) fn in_format(format: ClusterFormat, answer: UpstreamResult) -> UpstreamResult {
+    match answer {
+        Err(error) if format >= ClusterFormat::V7 => Ok(UpstreamResponse::Failed(AsJson(error.into()))),
+        answer => answer,
+    }
+}
 
 /// A list, as JSON text.
 #[derive(Debug, Serialize, Deserialize)]
@@ -191,6 +202,9 @@ mod tests {
         Pinned::new("upstream")
             .with::<UpstreamRequest>("question")
             .with::<PartialResponse>("part")
+            .example(&StructuredError::from(UpstreamError::NotFound(
+                ServerName::new("a").unwrap(),
+            )))
             .with::<UpstreamResult>("answer")
             .check();
     }

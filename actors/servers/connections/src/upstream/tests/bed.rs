@@ -106,7 +106,7 @@ impl SecretSource for Book {
         }
         if text.contains("${secret:mine/") {
             let code = Code::SecretNotFound;
-            let reason = "a value is missing".to_owned();
+            let reason = "a value is missing".into();
             return async move { Err(SecretFailure { code, reason }) }.boxed();
         }
         async move {
@@ -139,7 +139,7 @@ impl SecretSource for Book {
         let kept = logins.get(server).map(|kept| kept.expose_secret().to_owned());
         if in_place_of.is_some_and(|expected| kept.as_deref() != Some(expected.expose_secret())) {
             let code = Code::WriteConflict;
-            let reason = "another login is kept".to_owned();
+            let reason = "another login is kept".into();
             return async move { Err(SecretFailure { code, reason }) }.boxed();
         }
         logins.insert(server.clone(), login);

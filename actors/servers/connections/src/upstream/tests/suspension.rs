@@ -52,7 +52,7 @@ async fn a_hung_process_is_restarted_although_it_is_often_suspended() {
         }
     };
     tokio::time::timeout(testkit::PATIENCE, suspending).await.unwrap();
-    let reason = connection.connection_context.reason();
+    let reason = connection.connection_context.reason().to_string();
     assert!(reason.contains("has answered no request"), "{reason}");
 }
 

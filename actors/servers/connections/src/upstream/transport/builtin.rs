@@ -8,6 +8,7 @@ use troupe_outbound::{BuiltinError, BuiltinServer, LocalCall, ProgressReceiver, 
 use troupe_policy::CallGate;
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::Coded;
+use troupe_protocol::failure::Failure;
 use troupe_protocol::jsonrpc::{self, Message, RawReply, edit};
 use troupe_protocol::mcp::method;
 use troupe_runtime::Deadline;
@@ -117,8 +118,10 @@ async fn call(
     let called = server.call_with_progress(&name, arguments, principal, local);
     match called.await {
         Ok(value) => Ok(result(&value)),
-        Err(BuiltinError::Unreachable(reason)) => Err(TransportFailure::NotSent(reason)),
-        Err(BuiltinError::Lost(reason)) => Err(TransportFailure::Lost(reason)),
+        Err(BuiltinError::Unreachable(reason)) => {
+            Err(TransportFailure::NotSent(Failure::quoted(reason).into()))
+        }
+        Err(BuiltinError::Lost(reason)) => Err(TransportFailure::Lost(Failure::quoted(reason).into())),
         Err(refusal) => {
             let data = format!(r#"{{"code":"{}"}}"#, refusal.code());
             Ok(refused(

@@ -13,6 +13,7 @@ use troupe_outbound::caller_name::CallerHeaders;
 use troupe_outbound::{BuiltinServer, LocalCall};
 use troupe_policy::CALLS;
 use troupe_processes::confined::SecretExposure;
+use troupe_protocol::failure::Failure;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{ClientCapabilities, Era, method};
 use troupe_protocol::trace::TraceParent;
@@ -160,9 +161,7 @@ impl Connection {
         let answered = match &self.link {
             TransportLink::Stdio(link) => link.call(call.id, line).await,
             TransportLink::Sse(link) => boxed(|| link.call(call.id, call.caller, line)).await,
-            TransportLink::Local(_) => Err(TransportFailure::NotSent(
-                "the server has no connection".to_owned(),
-            )),
+            TransportLink::Local(_) => Err(TransportFailure::NotSent("the server has no connection".into())),
             TransportLink::Dormant(recording) => recording.reply(call.method, call.params),
             TransportLink::Http(link) => {
                 let mirrored = call
@@ -228,9 +227,9 @@ impl Connection {
         };
         let reply = tokio::time::timeout_at(deadline.instant(), self.call(&call)).await;
         reply.unwrap_or_else(|_| {
-            Err(TransportFailure::Lost(format!(
-                "the server did not answer {method} in time"
-            )))
+            Err(TransportFailure::Lost(
+                Failure::described(format!("the server did not answer {method} in time")).into(),
+            ))
         })
     }
 
@@ -251,7 +250,10 @@ impl Connection {
         let answered = async {
             match call.method {
                 // Health checks test the service behind the server.
-                method::PING | method::DISCOVER => server.reach().await.map_err(TransportFailure::NotSent)?,
+                method::PING | method::DISCOVER => server
+                    .reach()
+                    .await
+                    .map_err(|reason| TransportFailure::NotSent(Failure::quoted(reason).into()))?,
                 method::TOOLS_LIST => server.refresh().await,
                 _ => {}
             }
@@ -261,7 +263,7 @@ impl Connection {
         if let Err(failure) = &answered
             && server.is_disconnected()
         {
-            self.connection_context.lost(&failure.reason());
+            self.connection_context.lost(failure.reason());
         }
         answered
     }

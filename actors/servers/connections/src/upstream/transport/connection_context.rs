@@ -8,6 +8,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
+use troupe_protocol::failure::Failure;
 use troupe_protocol::jsonrpc::{Kind, Message, ParseError, RawReply};
 use troupe_protocol::mcp::{Era, ListKind, Profile, method};
 use troupe_protocol::upstream::LogSource;
@@ -40,7 +41,7 @@ pub(crate) enum ConnectionNotice {
     /// The connection was lost.
     Gone {
         connection: u64,
-        reason: String,
+        reason: Box<Failure>,
     },
 }
 
@@ -78,7 +79,7 @@ pub(in crate::upstream) struct ConnectionContext {
     acknowledgements: Mutex<HashMap<u64, oneshot::Sender<Vec<String>>>>,
     gone: CancellationToken,
     /// Set when the connection ends.
-    reason: OnceLock<String>,
+    reason: OnceLock<Box<Failure>>,
     /// Whether the connection is being closed intentionally: its end is then not reported.
     is_closing: AtomicBool,
 }
@@ -240,7 +241,7 @@ impl ConnectionContext {
             return;
         }
         if let Some(id) = answer_id::find(text) {
-            let failure = TransportFailure::Protocol(format!("the response is invalid ({error})"));
+            let failure = TransportFailure::invalid_response(error);
             // The caller may have stopped waiting.
             self.calls.complete(id, Err(failure));
         }
@@ -299,8 +300,8 @@ impl ConnectionContext {
     }
 
     /// Marks the connection as lost and ends its calls. Only the first reason is stored.
-    pub fn lost(&self, reason: &str) {
-        let reason = self.log.clean(reason);
+    pub fn lost(&self, reason: impl Into<Box<Failure>>) {
+        let reason = Box::new(reason.into().map_server_text(|text| self.log.clean(&text)));
         if self.reason.set(reason.clone()).is_err() {
             return;
         }
@@ -316,7 +317,7 @@ impl ConnectionContext {
     /// Ends a dormant connection, so that its actor starts the process.
     pub fn wake(&self) {
         let connection = self.connection;
-        let reason = "the process is starting".to_owned();
+        let reason: Box<Failure> = "the process is starting".into();
         if self.reason.set(reason.clone()).is_ok() {
             self.gone.cancel();
             self.notice(ConnectionNotice::Gone { connection, reason });
@@ -329,11 +330,11 @@ impl ConnectionContext {
     }
 
     /// Why the connection ended.
-    pub fn reason(&self) -> String {
+    pub fn reason(&self) -> Box<Failure> {
         self.reason
             .get()
             .cloned()
-            .unwrap_or_else(|| "the connection was closed".to_owned())
+            .unwrap_or_else(|| "the connection was closed".into())
     }
 
     /// Waits until the connection has ended and its reason is known.

@@ -80,9 +80,7 @@ impl RecordedHandshake {
 
     /// The reply to a request for which [`is_recorded`] holds.
     pub fn reply(&self, requested: &str, params: Option<&RawValue>) -> Result<RawReply, TransportFailure> {
-        let json = |text: String| {
-            RawValue::from_string(text).map_err(|error| TransportFailure::Protocol(error.to_string()))
-        };
+        let json = |text: String| RawValue::from_string(text).map_err(TransportFailure::quoted_violation);
         let error = |code, message: &str| {
             json(serde_json::json!({ "code": code, "message": message }).to_string()).map(RawReply::Error)
         };

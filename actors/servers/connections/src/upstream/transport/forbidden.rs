@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
+use troupe_protocol::failure::Failure;
 use troupe_protocol::jsonrpc::{Kind, Message};
 use troupe_protocol::mcp::method;
 
@@ -24,9 +25,8 @@ pub(in crate::upstream) fn is_forbidden_request(message: &Message<'_>) -> bool {
 
 /// The error for a call whose server sent such a request.
 pub(in crate::upstream) fn forbidden_request(method: &str) -> TransportFailure {
-    TransportFailure::Protocol(format!(
-        "the server sent the request {method}, which protocol version 2026-07-28 does not allow during a call"
-    ))
+    TransportFailure::Protocol(Failure::described(format!(
+        "the server sent the request {method}, which protocol version 2026-07-28 does not allow during a call")).into())
 }
 
 /// A forbidden request on a shared channel, with the calls that may have caused it.
@@ -116,7 +116,7 @@ mod tests {
         assert_eq!(forbidden.answered(&calls, 1), Some(asking.id));
         let ended = answer.try_recv().unwrap();
         assert!(
-            matches!(ended, Err(TransportFailure::Protocol(reason)) if reason.contains("elicitation/create"))
+            matches!(ended, Err(TransportFailure::Protocol(reason)) if reason.to_string().contains("elicitation/create"))
         );
         assert_eq!(forbidden.received(method::ELICITATION_CREATE, &calls, 1), None);
     }

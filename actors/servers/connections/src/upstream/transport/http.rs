@@ -15,6 +15,7 @@ use reqwest::header::{HeaderMap, HeaderValue};
 use tokio::task::JoinSet;
 use tokio_util::task::AbortOnDropHandle;
 use troupe_outbound::caller_name::CallerHeaders;
+use troupe_protocol::failure::Failure;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::extensions;
 use troupe_protocol::mcp::{Era, Profile, ProtocolVersion, header, method};
@@ -159,7 +160,7 @@ impl HttpLink {
 
     /// Sends further requests in the MCP session with this ID.
     pub fn resume_session(&self, id: &str) -> Result<(), TransportFailure> {
-        let id = HeaderValue::from_str(id).map_err(|error| TransportFailure::Protocol(error.to_string()))?;
+        let id = HeaderValue::from_str(id).map_err(TransportFailure::quoted_violation)?;
         self.link_state.target.pin_address();
         self.link_state
             .session
@@ -286,17 +287,26 @@ fn target_of(
         url, headers, bearer, ..
     }) = endpoint
     else {
-        return Err(TransportFailure::NotSent("the server has no URL".to_owned()));
+        return Err(TransportFailure::NotSent("the server has no URL".into()));
     };
-    let url = Url::parse(url)
-        .map_err(|error| TransportFailure::NotSent(format!("the URL is invalid ({error})")))?;
+    let url = Url::parse(url).map_err(|error| {
+        TransportFailure::NotSent(
+            Failure::described("the URL is invalid")
+                .with_server_text(error)
+                .into(),
+        )
+    })?;
     if !matches!(url.scheme(), "http" | "https") {
-        return Err(TransportFailure::NotSent(format!(
-            "the URL must begin with http:// or https://, not {}://",
-            url.scheme()
-        )));
+        return Err(TransportFailure::NotSent(
+            Failure::described(format!(
+                "the URL must begin with http:// or https://, not {}://",
+                url.scheme()
+            ))
+            .into(),
+        ));
     }
-    let headers = troupe_outbound::http_client::headers_of(headers).map_err(TransportFailure::NotSent)?;
+    let headers = troupe_outbound::http_client::headers_of(headers)
+        .map_err(|invalid| TransportFailure::NotSent(Failure::described(invalid).into()))?;
     HttpTarget::new(
         url,
         headers,

@@ -152,7 +152,7 @@ fn check_accounts(
     if !transport.account_values().is_empty() && !secrets.has_accounts_for(server, transport) {
         return Err(SecretFailure {
             code: Code::AccountNeeded,
-            reason: "the account was given for another origin".to_owned(),
+            reason: "the account was given for another origin".into(),
         });
     }
     Ok(())

@@ -10,6 +10,7 @@ use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, watch};
 use tokio::time::{sleep, timeout};
 use troupe_outbound::programs::installs_packages;
+use troupe_protocol::failure::{Failure, FailureCause, FailureRemedy};
 use troupe_protocol::server::Transport;
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::StartStep;
@@ -133,26 +134,22 @@ impl Startup {
     }
 
     /// The error of a start that has timed out, with a way to allow more time.
-    pub fn timeout_reason(&self) -> String {
+    pub fn timeout_failure(&self) -> Failure {
         if *self.listens.borrow() {
-            return "the program does not support MCP over stdio. If the program is an HTTP server, register \
-                    its URL instead of the command"
-                .to_owned();
+            return Failure::new(FailureCause::NotStdio).with_remedy(FailureRemedy::RegisterUrl);
         }
-        let (what, timeout) = match (self.is_installing(), self.timeout) {
-            (true, StartTimeout::Default(_)) => ("the packages were not installed", INSTALLATION_TIMEOUT),
-            (true, StartTimeout::Own(own)) => ("the packages were not installed", own),
-            (false, timeout) => ("the server was not ready", timeout.duration()),
+        let is_installing = self.is_installing();
+        let timeout = match self.timeout {
+            StartTimeout::Default(_) if is_installing => INSTALLATION_TIMEOUT,
+            timeout => timeout.duration(),
         };
-        let hint = if self.is_process && !self.is_installing() {
-            ". If the program is an HTTP server, register its URL instead of the command"
-        } else {
-            ""
-        };
-        format!(
-            "{what} within {} ms. Raise the server's start timeout{hint}",
-            timeout.as_millis()
-        )
+        let timeout_ms = u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX);
+        Failure::new(FailureCause::StartTimeout {
+            timeout_ms,
+            is_installing,
+        })
+        .with_remedy(FailureRemedy::RaiseStartTimeout)
+        .with_remedy((self.is_process && !is_installing).then_some(FailureRemedy::RegisterUrl))
     }
 
     /// Begins the start of a process. If it may install packages, it waits for a permit.

@@ -19,10 +19,10 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 use troupe_packages::installations::bundle;
 use troupe_processes::process;
+use troupe_protocol::failure::{Failure, FailureCause, FailureRemedy};
 use troupe_protocol::jsonrpc::{self, Message, ParseError, RawReply, edit};
 use troupe_protocol::mcp::method;
 use troupe_protocol::server::SandboxSupport;
-use troupe_protocol::server::audience::OUTPUT_AFTER_CALLS;
 use troupe_protocol::upstream::LogSource;
 use troupe_sandbox::Refusals;
 
@@ -365,24 +365,29 @@ impl ProcessIo {
             EXIT_STATUS_WAIT
         };
         let status = tokio::time::timeout(wait, tree.ended()).await.ok();
-        let mut reason = status.unwrap_or(reason);
-        let last_words = self.connection_context.log.last_words();
-        if !last_words.is_empty() && !self.stop.is_cancelled() {
-            reason = if self.connection_context.has_had_calls.load(Ordering::Relaxed) {
-                format!("{reason}{OUTPUT_AFTER_CALLS}{last_words})")
-            } else {
-                format!("{reason} (last output: {last_words})")
-            };
-            if let Some(variable) = self.connection_context.log.missing_variable() {
-                reason = format!("{reason}; add {variable} to the server's environment");
-            }
-        }
-        self.connection_context.lost(&reason);
+        self.connection_context
+            .lost(self.failure(status.unwrap_or(reason)));
         if self.startup.is_installing() {
             tree.interrupt().await;
         } else {
             tree.stop(self.stop_timeout).await;
         }
+    }
+
+    /// The end of the process, with the output that explains it.
+    fn failure(&self, description: String) -> Failure {
+        let failure = Failure::new(FailureCause::ProcessEnded { description });
+        if self.stop.is_cancelled() {
+            return failure;
+        }
+        let context = &self.connection_context;
+        let variable = context.log.missing_variable();
+        failure
+            .with_last_output(
+                context.log.last_words(),
+                context.has_had_calls.load(Ordering::Relaxed),
+            )
+            .with_remedy(variable.map(|name| FailureRemedy::AddVariable { name }))
     }
 
     /// Reads messages until the process closes its output.

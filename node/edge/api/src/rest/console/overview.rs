@@ -129,10 +129,13 @@ async fn add_servers(state: &ApiState, caller: &Caller, overview: &mut Overview)
         let name = entry.name.as_str();
         let report = health.get(&entry.name);
         if let Some(report) = report.filter(|report| report.has_outage()) {
-            let messages = audience.messages(entry.operation.transport.as_ref());
+            let transport = entry.operation.transport.as_ref();
+            let failure = report
+                .last_failure()
+                .map(|failure| failure.for_audience(audience, transport));
             let mut offer = offer_without_tools(state, entry);
             offer.cannot_allow_hosts = without_hosts.contains(&entry.name);
-            let outage = outage_warning(name, &offer, report, &messages);
+            let outage = outage_warning(name, &offer, report, failure);
             // Failed calls open the circuit. Any other outage is the reason why they fail.
             if !failing.contains(name) || outage.cause != Some(Code::CircuitOpen.to_string()) {
                 overview.warnings.retain(|found| found.warning.subject != name);

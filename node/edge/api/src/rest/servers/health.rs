@@ -75,11 +75,12 @@ pub(super) async fn test_server(
     let mut report = state.health.test(&transport, options, start_timeout).await;
     report.proposed_permissions = proposal;
     // The audit log has no credentials, which errors can quote.
-    let error = report.error.as_deref().unwrap_or("the server did not respond");
-    let outcome = if report.ok {
-        Ok(())
-    } else {
-        Err(Audience::Others.message(error, Some(&transport)))
+    let outcome = match report.unmasked_failure.take() {
+        Some(failure) => Err(failure
+            .for_audience(Audience::Others, Some(&transport))
+            .to_string()),
+        None if report.ok => Ok(()),
+        None => Err("the server did not respond".to_owned()),
     };
     audited.ended(&outcome);
     Ok(Json(report))

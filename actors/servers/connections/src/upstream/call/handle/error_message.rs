@@ -9,7 +9,7 @@ use regex::{Captures, Regex};
 use serde_json::Value;
 use serde_json::value::RawValue;
 use troupe_outbound::UpstreamError;
-use troupe_outbound::http_error::{HttpError, status_of};
+use troupe_outbound::http_error::status_of;
 use troupe_policy::CallCause;
 use troupe_protocol::guard::SensitiveData::{Card, Email, Iban, Secret};
 use troupe_protocol::jsonrpc::{RawReply, edit};
@@ -104,17 +104,18 @@ fn cause_of_failure(
     is_shared: bool,
 ) -> CallCause {
     let mut cause = CallCause::default();
-    let Some((mut message, transport)) = error.server_reason().zip(transport_of(pool, name)) else {
+    let Some((failure, transport)) = error.server_failure().zip(transport_of(pool, name)) else {
         return cause;
     };
-    if !matches!(transport, Transport::Stdio { .. })
-        && let Some(error) = HttpError::find_in(message)
-    {
-        cause.http_status = Some(error.status);
-        message = error.body;
-    }
+    cause.http_status = failure.http_status();
+    let shown = failure.clone().for_audience(Audience::Others, Some(&transport));
+    // The record has a field for the status.
+    let message = match cause.http_status {
+        Some(_) => shown.server_text,
+        None => shown.without_remedies().to_string(),
+    };
     if (is_shared || concerns_all(pool, name, cause.http_status)) && !message.is_empty() {
-        cause.message = Some(for_operators(message, &transport, params));
+        cause.message = Some(masked(shortened(&message, SEARCHED_CHARS_MAX), params));
     }
     cause
 }
@@ -130,7 +131,10 @@ fn transport_of(pool: &UpstreamConnectionPool, name: &ServerName) -> Option<Tran
 
 fn for_operators(message: &str, transport: &Transport, params: Option<&RawValue>) -> String {
     let message = shortened(message, SEARCHED_CHARS_MAX);
-    masked(Audience::Others.message(&message, Some(transport)), params)
+    masked(
+        Audience::Others.text_mask(Some(transport)).apply(&message),
+        params,
+    )
 }
 
 fn message_of(reply: &RawReply) -> Option<String> {

@@ -55,7 +55,7 @@ impl ServerPackages<'_> {
         };
         Err(UpstreamError::Unreachable {
             server: name.clone(),
-            reason: log.clean(&error.to_string()),
+            reason: error.to_failure().map_server_text(|text| log.clean(&text)).into(),
         })
     }
 

@@ -67,7 +67,7 @@ impl UpstreamHandle {
                 reply
             }
         };
-        reply.map_err(|error| error.with_text(|text| screen.text(text)))
+        reply.map_err(|error| error.map_server_text(|text| screen.text(text)))
     }
 
     /// The parameters with the server's own address, if the request reads a resource that is listed with a masked one.

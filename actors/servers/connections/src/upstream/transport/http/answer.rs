@@ -9,11 +9,11 @@ use troupe_protocol::retry::retry_after;
 use url::Url;
 
 use super::response::Response;
-use crate::upstream::failure::TransportFailure;
+use crate::upstream::failure::{TransportFailure, connection_failure};
 use crate::upstream::transport::LARGE_MESSAGE_BYTES;
 
-/// Maximum length of an error body in messages to people.
-const REFUSAL_BYTES_MAX: usize = 300;
+/// Far more than a message shows, so that credentials are masked before the cut.
+const REFUSAL_BYTES_MAX: usize = 64 * 1024;
 
 /// The type of a response body.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -68,7 +68,11 @@ pub(super) async fn whole(mut response: Response, bytes_max: usize) -> Result<Ve
         return Err(TransportFailure::TooLarge(bytes_max));
     }
     let mut body = Vec::with_capacity(expected as usize);
-    while let Some(chunk) = response.try_next().await.map_err(TransportFailure::Lost)? {
+    while let Some(chunk) = response
+        .try_next()
+        .await
+        .map_err(|cause| TransportFailure::Lost(connection_failure(cause)))?
+    {
         if body.len() + chunk.len() > bytes_max {
             return Err(TransportFailure::TooLarge(bytes_max));
         }
@@ -84,7 +88,7 @@ pub(super) async fn whole(mut response: Response, bytes_max: usize) -> Result<Ve
 pub(super) async fn refusal(response: Response) -> TransportFailure {
     let status = response.status().as_u16();
     let requested = retry_after(&response.headers(), SystemTime::now());
-    let body = whole(response, 64 * 1024).await.unwrap_or_default();
+    let body = whole(response, REFUSAL_BYTES_MAX).await.unwrap_or_default();
     refused(status, &body, requested)
 }
 

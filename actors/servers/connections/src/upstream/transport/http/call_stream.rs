@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use compact_str::CompactString;
 use reqwest::StatusCode;
+use troupe_protocol::failure::Failure;
 use troupe_protocol::jsonrpc::{ErrorObject, Kind, Message, ParseError, RawReply, edit};
 use troupe_protocol::mcp::Era;
 use troupe_protocol::upstream::LogSource;
@@ -46,7 +47,7 @@ impl HttpLinkState {
                     return Ok(reply);
                 }
                 Ok(None) => {
-                    let words = "the response stream ended before the response".to_owned();
+                    let words = "the response stream ended before the response".into();
                     (TransportFailure::Lost(words), false)
                 }
                 Err(failure @ TransportFailure::Lost(_)) => (failure, true),
@@ -63,9 +64,12 @@ impl HttpLinkState {
             let taken_up = Box::pin(self.take_up(last_event_id, resume.pause, is_broken)).await;
             response = taken_up.ok_or(ended)?;
         }
-        Err(TransportFailure::Lost(format!(
-            "the response stream ended {RESUMPTIONS_MAX} times before the response"
-        )))
+        Err(TransportFailure::Lost(
+            Failure::described(format!(
+                "the response stream ended {RESUMPTIONS_MAX} times before the response"
+            ))
+            .into(),
+        ))
     }
 
     /// Resumes a stream after the delay that the server requested. A broken stream is retried earlier while the
@@ -123,9 +127,7 @@ impl HttpLinkState {
                     }
                 }
                 Err(error) if is_message_of_protocol(&data) => {
-                    return Err(TransportFailure::Protocol(format!(
-                        "the response is invalid ({error})"
-                    )));
+                    return Err(TransportFailure::invalid_response(error));
                 }
                 Err(error) => {
                     let note = format!("an invalid event of the server was dropped: {error}");
@@ -209,7 +211,7 @@ pub(super) fn result_span(id: u64, message: &Message<'_>, text: &[u8]) -> Option
 /// The result with this span, without a copy.
 pub(super) fn result_at(text: Vec<u8>, span: Range<usize>) -> Result<RawReply, TransportFailure> {
     let result = edit::into_part(text, span).map(RawReply::Result);
-    result.ok_or_else(|| TransportFailure::Protocol("the result is invalid".to_owned()))
+    result.ok_or_else(|| TransportFailure::Protocol("the result is invalid".into()))
 }
 
 /// The reply, if the message is the response to this request. Some servers send errors with `id: null`, also for an

@@ -7,7 +7,7 @@ use bytes::{Buf, Bytes};
 use compact_str::CompactString;
 use futures::{Stream, TryStreamExt};
 
-use crate::upstream::failure::TransportFailure;
+use crate::upstream::failure::{TransportFailure, connection_failure};
 use crate::upstream::transport::LARGE_MESSAGE_BYTES;
 
 /// Room for the name of the field `data`, which does not count towards the size of a message.
@@ -58,8 +58,11 @@ impl<Body: Stream<Item = Result<Bytes, String>> + Unpin> SseEvents<Body> {
             }
             // The connection can use the memory again.
             self.unread = Bytes::new();
-            let interrupted =
-                |cause| TransportFailure::Lost(format!("the response stream was interrupted ({cause})"));
+            let interrupted = |cause| {
+                TransportFailure::Lost(connection_failure(format!(
+                    "the response stream was interrupted ({cause})"
+                )))
+            };
             match self.body.try_next().await.map_err(interrupted)? {
                 Some(part) => self.unread = part,
                 None => return Ok(None),

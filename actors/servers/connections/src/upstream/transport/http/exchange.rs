@@ -11,11 +11,11 @@ use smallvec::SmallVec;
 use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
-use troupe_outbound::http_error::{describe_error, with_status};
+use troupe_outbound::http_error::{handshake_rejection, with_status};
+use troupe_protocol::failure::Failure;
 use troupe_protocol::jsonrpc::{ErrorObject, Kind, Message, ParseError, RawReply};
 use troupe_protocol::mcp::{Era, Profile, ProtocolVersion, header, meta, method};
 use troupe_protocol::retry::retry_after;
-use troupe_protocol::server::audience::SET_URL;
 use troupe_runtime::boxed;
 
 use super::addresses::ServerAddress;
@@ -26,7 +26,7 @@ use super::response::Response;
 use super::transport::{Header, HttpTarget};
 use super::unknown_session::{SessionVerdict, error_names_unknown_session};
 use super::{EncodedRequest, answer, unknown_session};
-use crate::upstream::failure::TransportFailure;
+use crate::upstream::failure::{TransportFailure, connection_failure};
 use crate::upstream::in_flight::next_call_id;
 use crate::upstream::in_flight::questions::AnswerTo;
 use crate::upstream::transport::connection_context::{ConnectionContext, ConnectionNotice};
@@ -166,13 +166,16 @@ impl HttpLinkState {
             sent => sent,
         };
         sent.map_err(|failed| match failed {
-            SendError::Broken(words) => TransportFailure::Lost(words),
+            SendError::Broken(words) => TransportFailure::Lost(connection_failure(words)),
             // Another address may take the call.
-            SendError::NotConnected(words) if at.is_some() => TransportFailure::NotSent(words),
+            SendError::NotConnected(words) if at.is_some() => {
+                TransportFailure::NotSent(connection_failure(words))
+            }
             SendError::NotConnected(words) => {
                 // The connection's actor reconnects, and this request can wait for the new connection.
-                self.connection_context.lost(&words);
-                TransportFailure::NotSent(words)
+                let reason = connection_failure(words);
+                self.connection_context.lost(reason.clone());
+                TransportFailure::NotSent(reason)
             }
         })
     }
@@ -371,10 +374,9 @@ impl HttpLinkState {
         let version = self.dialect.read().version;
         let reply = self.initialize(next_call_id(), profile, version).await?;
         if let RawReply::Error(error) = reply {
-            let words = describe_error(&error);
-            return Err(TransportFailure::NotSent(format!(
-                "the server rejected a new session ({words})"
-            )));
+            return Err(TransportFailure::NotSent(
+                handshake_rejection("a new session", &error).into(),
+            ));
         }
         let dialect = *self.dialect.read();
         let initialized = dialect.notification(method::INITIALIZED, None);
@@ -415,23 +417,24 @@ impl HttpLinkState {
                     Err(error) => match Message::parse_str(&String::from_utf8_lossy(&body)) {
                         Ok(message) => answer_in(outgoing.id, &message),
                         Err(_) => {
-                            return Err(TransportFailure::Protocol(format!(
-                                "the response is invalid ({error})"
-                            )));
+                            return Err(TransportFailure::invalid_response(error));
                         }
                     },
                 };
                 answer.unwrap_or_else(|| {
                     Err(TransportFailure::Protocol(
-                        "the response belongs to another request".to_owned(),
+                        "the response belongs to another request".into(),
                     ))
                 })
             }
             (true, BodyKind::Other) => {
                 let status = response.status().as_u16();
-                Err(TransportFailure::Protocol(format!(
-                    "the response (HTTP {status}) contains neither JSON nor an event stream"
-                )))
+                Err(TransportFailure::Protocol(
+                    Failure::described(format!(
+                        "the response (HTTP {status}) contains neither JSON nor an event stream"
+                    ))
+                    .into(),
+                ))
             }
             (false, _) => {
                 let rejection = self.rejection(response).await?;
@@ -452,7 +455,7 @@ impl HttpLinkState {
             Vec::new()
         } else if let Some(moved_to) = moved_to {
             // Credentials are not sent to another origin.
-            format!("redirect to {moved_to}; if the server has moved, {SET_URL}").into()
+            String::from(moved_to).into_bytes()
         } else {
             answer::whole(response, self.message_bytes_max).await?
         };
@@ -503,7 +506,7 @@ impl HttpLinkState {
         let outgoing = EncodedRequest::plain(0, "", line);
         if let Err(failure) = self.post(&outgoing, session.as_deref()).await {
             tracing::debug!(
-                reason = failure.reason(),
+                reason = %failure.reason(),
                 "the server rejected a response to its request"
             );
         }

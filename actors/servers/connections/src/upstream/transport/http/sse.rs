@@ -17,6 +17,7 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 use tokio_util::task::AbortOnDropHandle;
 use troupe_outbound::caller_name::CallerHeaders;
+use troupe_protocol::failure::Failure;
 use troupe_protocol::jsonrpc::{Message, ParseError, RawReply};
 use url::Url;
 
@@ -28,7 +29,7 @@ use super::response::Response;
 use super::transport::HttpTarget;
 use super::unknown_session::names_unknown_session;
 use super::{FAREWELL_TIMEOUT, answer};
-use crate::upstream::failure::TransportFailure;
+use crate::upstream::failure::{TransportFailure, connection_failure};
 use crate::upstream::in_flight::questions::AnswerTo;
 use crate::upstream::transport::connection_context::ConnectionContext;
 use crate::upstream::transport::dependencies::ConnectionDependencies;
@@ -84,7 +85,9 @@ impl SseLink {
             "",
         );
         let response = asked.await.map_err(|failed| match failed {
-            SendError::NotConnected(words) | SendError::Broken(words) => TransportFailure::NotSent(words),
+            SendError::NotConnected(words) | SendError::Broken(words) => {
+                TransportFailure::NotSent(connection_failure(words))
+            }
         })?;
         // Relative URLs are relative to the URL after redirects.
         let base = response.url().clone();
@@ -100,16 +103,19 @@ impl SseLink {
         }
         if answer::body_of(&response) != BodyKind::Events {
             return Err(TransportFailure::Protocol(
-                "the response to GET is not an event stream".to_owned(),
+                "the response to GET is not an event stream".into(),
             ));
         }
         let mut events = SseEvents::new(response, message_bytes_max);
         let endpoint = timeout(ENDPOINT_TIMEOUT, endpoint_of(&mut events, &base)).await;
         let endpoint = endpoint.unwrap_or_else(|_| {
             let within = ENDPOINT_TIMEOUT.as_secs();
-            Err(TransportFailure::Protocol(format!(
-                "the server did not send the event `endpoint` within {within} s"
-            )))
+            Err(TransportFailure::Protocol(
+                Failure::described(format!(
+                    "the server did not send the event `endpoint` within {within} s"
+                ))
+                .into(),
+            ))
         })?;
         let endpoint_below_prefix = below_prefix(&base, &endpoint);
         let link_state = Arc::new_cyclic(|itself| SseLinkState {
@@ -210,10 +216,11 @@ impl SseLinkState {
                 &line,
             );
             let response = sent.await.map_err(|failed| match failed {
-                SendError::Broken(words) => TransportFailure::Lost(words),
+                SendError::Broken(words) => TransportFailure::Lost(connection_failure(words)),
                 SendError::NotConnected(words) => {
-                    self.connection_context.lost(&words);
-                    TransportFailure::NotSent(words)
+                    let reason = connection_failure(words);
+                    self.connection_context.lost(reason.clone());
+                    TransportFailure::NotSent(reason)
                 }
             })?;
             let other = self.endpoint_below_prefix.lock().take();
@@ -236,10 +243,14 @@ impl SseLinkState {
         }
         let refusal = answer::refusal(response).await;
         // The endpoint's URL contains the session, so a server that does not know the URL has lost the session.
-        if matches!(status.as_u16(), 404 | 410) || names_unknown_session(&refusal.reason()) {
+        if matches!(status.as_u16(), 404 | 410)
+            || matches!(&refusal, TransportFailure::Refused { body, .. } if names_unknown_session(body))
+        {
             self.connection_context
                 .lost("the server no longer knows the session");
-            return Err(TransportFailure::NotSent(refusal.reason()));
+            return Err(TransportFailure::NotSent(
+                refusal.redacted(&self.connection_context.log).reason(),
+            ));
         }
         Err(refusal)
     }
@@ -272,14 +283,14 @@ impl SseLinkState {
 
     /// Reads the stream to its end, which ends the connection.
     async fn read(self: Arc<Self>, mut events: SseEvents<Response>) {
-        let reason = loop {
+        let reason: Box<Failure> = loop {
             match events.next().await {
-                Ok(None) => break "the server ended the event stream".to_owned(),
+                Ok(None) => break "the server ended the event stream".into(),
                 Err(failure) => break failure.reason(),
                 Ok(Some(event)) => self.received(event),
             }
         };
-        self.connection_context.lost(&reason);
+        self.connection_context.lost(reason);
     }
 
     fn received_message(&self, message: &Message<'_>) {
@@ -317,7 +328,7 @@ impl SseLinkState {
 async fn endpoint_of(events: &mut SseEvents<Response>, base: &Url) -> Result<Url, TransportFailure> {
     loop {
         let event = events.next().await?.ok_or_else(|| {
-            TransportFailure::Protocol("the event stream ended before the event `endpoint`".to_owned())
+            TransportFailure::Protocol("the event stream ended before the event `endpoint`".into())
         })?;
         if event.kind.as_deref() == Some("endpoint") {
             return endpoint_within(base, event.data.trim());
@@ -328,7 +339,11 @@ async fn endpoint_of(events: &mut SseEvents<Response>, base: &Url) -> Result<Url
 /// Resolves the endpoint's URL relative to the stream's. It must have the same origin, because requests to it contain
 /// the credentials of the server's entry.
 fn endpoint_within(base: &Url, endpoint: &str) -> Result<Url, TransportFailure> {
-    let wrong = |why: &str| TransportFailure::Protocol(format!("the address in the event `endpoint` {why}"));
+    let wrong = |why: &str| {
+        TransportFailure::Protocol(
+            Failure::described(format!("the address in the event `endpoint` {why}")).into(),
+        )
+    };
     if endpoint.is_empty() {
         return Err(wrong("is empty"));
     }

@@ -27,7 +27,7 @@ use super::cookies::Cookies;
 use super::http1_pool::{Http1Pool, SendError};
 use super::redirect::RedirectHop;
 use super::response::Response;
-use crate::upstream::failure::TransportFailure;
+use crate::upstream::failure::{TransportFailure, connection_failure};
 use crate::upstream::transport::connection_context::ConnectionContext;
 use troupe_logins::{BearerToken, LoginTarget, has_authorization_server};
 
@@ -81,7 +81,8 @@ impl HttpTarget {
         if direct_route.is_none() {
             // Created here to detect errors early. A direct route hardly ever needs the general client, which loads
             // all certificates that the machine trusts.
-            for_mcp_server(&url, ca_certificate.as_deref(), None).map_err(TransportFailure::NotSent)?;
+            for_mcp_server(&url, ca_certificate.as_deref(), None)
+                .map_err(|cause| TransportFailure::NotSent(connection_failure(cause)))?;
         }
         // A compressing proxy would hold back the events of a stream.
         for (name, default) in [(ACCEPT_ENCODING, "identity"), (USER_AGENT, AGENT)] {
@@ -137,7 +138,7 @@ impl HttpTarget {
         let connection_context = Arc::clone(connection_context);
         let watching = async move {
             let reason = addresses.watch().await;
-            connection_context.lost(&reason);
+            connection_context.lost(connection_failure(reason));
         };
         self._watching = Some(AbortOnDropHandle::new(tokio::spawn(watching)));
     }

@@ -60,7 +60,7 @@ pub(super) async fn spawn(
     let files = files.ok_or_else(|| refused(NO_FOLDER.to_owned()))?;
     // Before the download, which would be in vain.
     check_hides_no_data(line).map_err(refused)?;
-    files.launcher.check_hosts(allowed).await.map_err(refused)?;
+    check_hosts(files, allowed).await?;
     let folder = files.of(dependencies.calls.server());
     let kept = dependencies.options.file_persistence;
     let home = match (kept, &dependencies.identity) {
@@ -197,11 +197,7 @@ pub(super) async fn install(
     };
     let files = settings.server_files.as_deref();
     let files = files.ok_or_else(|| SpawnError::Sandbox(NO_FOLDER.to_owned()))?;
-    files
-        .launcher
-        .check_hosts(allowed)
-        .await
-        .map_err(SpawnError::Sandbox)?;
+    check_hosts(files, allowed).await?;
     let installation = Installation::new(&runner, line, allowed, files, log)?;
     let installed = destination(server, files, options, settings)
         .provide(installation)
@@ -242,6 +238,17 @@ fn destination(
         library_age_min: settings.library_age_min,
         attempt: InstallAttempt::default(),
     }
+}
+
+async fn check_hosts(files: &ServerFiles, allowed: &Sandbox) -> Result<(), SpawnError> {
+    let launcher = &files.launcher;
+    if allowed.allow_hosts.is_empty()
+        || launcher.can_allow_hosts(launcher.support().await.map_err(SpawnError::Sandbox)?)
+    {
+        return Ok(());
+    }
+    let steps = launcher.namespace_remedies().await.unwrap_or_default();
+    Err(SpawnError::HostsNotEnforceable { steps })
 }
 
 fn not_installed(error: std::io::Error) -> SpawnError {
