@@ -51,7 +51,7 @@ pub struct OauthConfig {
     pub users: Vec<String>,
     pub operators: Vec<String>,
     pub admins: Vec<String>,
-    /// How long the keys of a user with accounts work after the last sign-in or new token; 0: without end. In `[oauth]` only.
+    /// How long the keys of a user with accounts work after the last sign-in or new token; 0: the default. In `[oauth]` only.
     pub sign_in_age_ms_max: Bounded<0, { 365 * 24 * HOUR_MS }>,
     /// Whether Troupe issues tokens to MCP clients. In `[oauth]` only.
     pub own_server: AutoSwitch,

@@ -116,8 +116,7 @@ warning_codes! {
         "Keys that a user has created for others stay valid, although SCIM or an end date has ended the user's \
          access. Only administrators get this warning, for 30 days.";
     KeysOutliveAccounts = "keys_outlive_accounts",
-        "API keys keep working after the authorization server deletes their owner, because \
-         `oauth.sign_in_age_ms_max` is not set.";
+        "On a node that still runs release 0.6, API keys outlive the accounts of their users; upgrade the node.";
     LanguageModel = "language_model",
         "A language model is unavailable, or Troupe has advice about its settings.";
     LinkDown = "link_down",

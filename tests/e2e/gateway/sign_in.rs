@@ -16,6 +16,7 @@ use troupe_tests::wait::eventually;
 use troupe_tests::{NodeOptions, parts};
 
 use crate::grants::{CHALLENGE, VERIFIER, parameter};
+use crate::scim::Provider;
 
 const SESSION_COOKIE: &str = "troupe_session";
 const PAGES_MAX: usize = 12;
@@ -140,14 +141,6 @@ impl Company {
         let users = self.node.api.get(&format!("/api/v1/users?search={name}")).await;
         users.ok()["items"].get(0).cloned().unwrap_or_default()
     }
-
-    async fn advises_the_setting(&self) -> bool {
-        self.node
-            .cli(&["status"])
-            .await
-            .ok()
-            .contains("oauth.sign_in_age_ms_max")
-    }
 }
 
 #[tokio::test]
@@ -191,7 +184,6 @@ async fn keys_and_sessions_follow_the_role_at_the_provider() {
     company.set_claims("ada", json!({ "roles": "Admins" })).await;
     company.sign_in("ada").await.unwrap();
     key.get("/api/v1/secrets").await.ok();
-    assert!(company.advises_the_setting().await);
 }
 
 #[tokio::test]
@@ -228,6 +220,45 @@ async fn the_last_of_many_groups_counts() {
 }
 
 #[tokio::test]
+async fn by_default_only_the_keys_of_people_without_scim_need_a_sign_in_after_30_days() {
+    const DAY_S: i64 = 24 * 3_600;
+    // The first sign-ins are 31 days ago on the node's clock, which later catches up with the provider's.
+    let machines = Machines::new();
+    let options = machines.put(0, NodeOptions::default());
+    machines.set_clock(0, -31 * DAY_S);
+    let Some(company) = Company::start(options).await else {
+        return;
+    };
+    let node = &company.node;
+    let kim = json!({ "userName": "kim", "externalId": "kim" });
+    Provider::of(node).await.create("/Users", kim).await;
+    node.cli(&["user", "add", "batch"]).await.ok();
+    let batch = node.cli(&["key", "add", "nightly", "--user", "batch"]).await.ok();
+    let mut lasting = vec![
+        node.api.with_key(Some(&node.key)),
+        node.api.with_key(Some(batch.trim())),
+    ];
+    let mut sessions = Vec::new();
+    for person in ["ada", "kim"] {
+        company.set_claims(person, json!({ "roles": ["Admins"] })).await;
+        sessions.push(company.sign_in(person).await.unwrap());
+    }
+    let own = company.key(&sessions[0], Some("ada"), "user").await;
+    lasting.push(company.key(&sessions[0], None, "admin").await);
+    lasting.push(company.key(&sessions[1], Some("kim"), "user").await);
+
+    for (clock_s, status) in [(-2 * DAY_S, 200), (0, 401)] {
+        machines.set_clock(0, clock_s);
+        assert_eq!(own.get("/api/v1/me").await.status, status);
+        for key in &lasting {
+            key.get("/api/v1/me").await.ok();
+        }
+    }
+    company.sign_in("ada").await.unwrap();
+    own.get("/api/v1/me").await.ok();
+}
+
+#[tokio::test]
 async fn the_keys_of_a_deleted_person_end_and_those_of_others_return_with_a_sign_in() {
     const HOUR_S: i64 = 3_600;
     // The first sign-ins are two hours ago on the node's clock, which later catches up with the provider's.
@@ -261,8 +292,5 @@ async fn the_keys_of_a_deleted_person_end_and_those_of_others_return_with_a_sign
     company.sign_in("ada").await.unwrap();
     keys[0].get("/api/v1/me").await.ok();
     assert_eq!(keys[1].get("/api/v1/me").await.status, 401);
-    assert!(
-        !company.advises_the_setting().await,
-        "and the administrator's key works"
-    );
+    company.node.api.get("/api/v1/me").await.ok();
 }

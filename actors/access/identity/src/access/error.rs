@@ -102,7 +102,8 @@ pub enum AccessError {
     /// The last proof of a user with accounts is too old.
     #[error(
         "user `{user}` must sign in again, because the authorization server last confirmed the account at {at} \
-         (oauth.sign_in_age_ms_max). Sign in to the web UI with the account; the user's API keys then work again"
+         (oauth.sign_in_age_ms_max). Sign in with the account, in the web UI or in an MCP client; the user's API keys \
+         then work again"
     )]
     ProofTooOld { user: String, at: Timestamp },
     #[error(

@@ -52,6 +52,7 @@ mod tests;
 
 pub use departures::UserDeparture;
 pub use descendants::{DescendantsQuery, KeyAncestor};
+pub use directory::accounts::SignInAge;
 pub use directory::{AccountStatement, DirectoryDraft, INVITATION_TTL, ProofTerms, StatedRights};
 pub use directory::{ProvisionRequest, ProvisionedKind, ProvisionedResource};
 pub use error::AccessError;

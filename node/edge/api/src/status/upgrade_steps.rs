@@ -1,5 +1,7 @@
 //! The steps of `CHANGELOG.md` that concern the objects of this cluster.
 
+use std::collections::BTreeSet;
+
 use axum::Json;
 use axum::extract::State;
 use troupe_edge::Caller;
@@ -45,6 +47,7 @@ pub(super) async fn list_upgrade_steps(State(state): State<ApiState>, _: Caller)
     ];
     steps.push(guard_step(&state));
     steps.push(import_step(&state));
+    steps.push(sign_in_step(&state));
     if state.cluster.membership().format() < ClusterFormat::V7 {
         steps.push(UpgradeStep {
             from: ClusterFormat::OLDEST_PEER.first_release(),
@@ -74,6 +77,21 @@ pub(super) async fn list_upgrade_steps(State(state): State<ApiState>, _: Caller)
     }
     steps.retain(|step| !step.objects.is_empty());
     Json(steps)
+}
+
+fn sign_in_step(state: &ApiState) -> UpgradeStep {
+    let concerned = state.access.list().into_iter().filter(|key| {
+        let principal = state.access.principal_of_key(key.id);
+        principal.is_some_and(|principal| state.needs_sign_in_after_upgrade(&principal))
+    });
+    let users: BTreeSet<String> = concerned.filter_map(|key| key.user).collect();
+    UpgradeStep {
+        from: ClusterFormat::OLDEST_PEER.first_release(),
+        text: "these users have not signed in for 30 days, so their keys and connected clients stop once all nodes are upgraded, \
+               until they sign in with their accounts"
+            .to_owned(),
+        objects: users.into_iter().collect(),
+    }
 }
 
 /// An import in the web UI names no file either, so the step ends with the upgrade.

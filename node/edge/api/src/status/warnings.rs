@@ -66,7 +66,6 @@ pub fn own_warnings(state: &ApiState, reports: &[ActorReport]) -> Vec<Warning> {
     );
     warnings.extend(state.vault.sources().outages().filter_map(secret_source_warning));
     warnings.extend(state.vault.lacks_key().then(absent_key_warning));
-    warnings.extend(state.lasting_keys_warning());
     warnings.extend(state.scim_reports.warning());
     warnings.extend(setup::other_files_warning(state));
     warnings.extend(state.language_model.warnings());

@@ -1,15 +1,20 @@
 //! What authorization servers state about accounts, and what follows for the keys of their users.
 
-use troupe_identity::access::{AccountStatement, ProofTerms};
+use std::time::Duration;
+
+use troupe_identity::access::{AccountStatement, ProofTerms, SignInAge};
 use troupe_identity::issuer::TokenError;
 use troupe_policy::audit::AuditedAction;
 use troupe_protocol::{
     access::{KeyId, Principal, Role, UserId},
-    api::{Remedy, Severity, Warning, WarningCode, WarningScope},
+    cluster::ClusterFormat,
     error::Code,
 };
 
 use crate::{ApiError, ApiResult, EdgeState};
+
+/// Without SCIM, only a missing sign-in shows that a person has left.
+const SIGN_IN_AGE_DEFAULT: Duration = Duration::from_secs(30 * 24 * 3_600);
 
 impl EdgeState {
     /// Stores the outcome of a sign-in or of a token's check, and returns the principal with its user.
@@ -90,26 +95,34 @@ impl EdgeState {
         Ok(self
             .access
             .provider_accounts()
-            .check_vouched(principal, || self.config.oauth.sign_in_age_max())?)
+            .check_vouched(principal, || self.sign_in_age())?)
     }
 
-    /// Advice on `oauth.sign_in_age_ms_max`, where people have accounts and their keys have no end.
-    pub fn lasting_keys_warning(&self) -> Option<Warning> {
-        if self.issuers.is_empty() || self.config.oauth.sign_in_age_max().is_some() {
-            return None;
+    fn sign_in_age(&self) -> SignInAge {
+        match self.config.oauth.sign_in_age_max() {
+            Some(age_max) => SignInAge::OfAll(age_max),
+            // Nodes of format 6 would accept what this one refuses.
+            None if self.cluster.membership().format() < ClusterFormat::V7 => SignInAge::Unlimited,
+            None => self.default_sign_in_age(),
         }
-        let reason = "API keys keep working after the authorization server deletes their owner";
-        let advice = "set oauth.sign_in_age_ms_max, such as 1209600000 (14 days), to end these keys";
-        let warning = Warning::new(
-            WarningCode::KeysOutliveAccounts,
-            WarningScope::Setup,
-            "Keys outlive accounts",
-            reason,
-        );
-        Some(
-            warning
-                .with_severity(Severity::Info)
-                .with_remedy(Remedy::manual("Limit their age", advice)),
-        )
+    }
+
+    /// Whether a key that works now stops once all nodes are upgraded, until its user signs in.
+    pub fn needs_sign_in_after_upgrade(&self, principal: &Principal) -> bool {
+        let accounts = self.access.provider_accounts();
+        self.config.oauth.sign_in_age_max().is_none()
+            && self.check_vouched(principal).is_ok()
+            && accounts
+                .check_vouched(principal, || self.default_sign_in_age())
+                .is_err()
+    }
+
+    fn default_sign_in_age(&self) -> SignInAge {
+        // Without an authorization server, no sign-in could bring the keys back.
+        if self.issuers.is_empty() {
+            SignInAge::Unlimited
+        } else {
+            SignInAge::OfPeople(SIGN_IN_AGE_DEFAULT)
+        }
     }
 }

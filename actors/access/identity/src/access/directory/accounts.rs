@@ -16,6 +16,16 @@ const STORE_TIMEOUT: Duration = Duration::from_secs(2);
 /// A statement that was not stored is reported again after this time.
 const REPORTED_AGAIN_AFTER: Duration = Duration::from_secs(10);
 
+/// How long credentials work after an authorization server last confirmed the account of their user.
+#[derive(Debug, Clone, Copy)]
+pub enum SignInAge {
+    Unlimited,
+    /// For a user's own credentials. SCIM reports the end of its users' accounts, so those have no limit.
+    OfPeople(Duration),
+    /// Also for the users of SCIM, and for the keys without a user that depend on their creator.
+    OfAll(Duration),
+}
+
 /// A [`AccountStatement`] on its way to the actor.
 pub struct StatementReport {
     name: String,
@@ -202,7 +212,7 @@ impl ProviderAccounts<'_> {
     pub fn check_vouched(
         self,
         principal: &Principal,
-        age_max: impl FnOnce() -> Option<Duration>,
+        sign_in_age: impl FnOnce() -> SignInAge,
     ) -> Result<(), AccessError> {
         let view = self.access.view.load();
         let sponsor = || view.sponsors.get(&principal.key_id?).copied();
@@ -231,7 +241,15 @@ impl ProviderAccounts<'_> {
             u128::try_from(clock::now().unix_ms() - at.unix_ms())
                 .is_ok_and(|age_ms| age_ms >= age_max.as_millis())
         };
-        if age_max().is_some_and(is_exceeded) {
+        let is_provisioned = |user: &User| self.access.scim().is_provisioned(user).unwrap_or(false);
+        let is_too_old = match sign_in_age() {
+            SignInAge::Unlimited => false,
+            SignInAge::OfPeople(age_max) => {
+                principal.user.is_some() && is_exceeded(age_max) && !user.is_some_and(is_provisioned)
+            }
+            SignInAge::OfAll(age_max) => is_exceeded(age_max),
+        };
+        if is_too_old {
             Err(AccessError::ProofTooOld { user: name(), at })
         } else {
             Ok(())
