@@ -19,8 +19,9 @@ use troupe_runtime::Deadline;
 const CLOCK_SKEW_MS_MAX: u64 = 1_000;
 
 impl ClusterHandle {
-    /// The members that this node has lost while it has no majority: their links have been down for longer than the
-    /// detection of a failure takes. With a majority, the membership in the log says which members are down.
+    /// The members that this node, without a majority, considers down: their links have been down for longer
+    /// than the failure detector's timeout. With a majority, the membership in the log says which members are
+    /// down.
     pub fn lost_members(&self) -> BTreeSet<NodeId> {
         let reach = if !self.holds_lease() {
             self.shared.reach.get()

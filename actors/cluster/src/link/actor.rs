@@ -1,6 +1,7 @@
-//! The actor that keeps the links: accepts, dials, dials again.
+//! The actor that maintains the links: accepts, dials and reconnects.
 //!
-//! Its state is cached: a restart opens all links again. Asks and answers do not pass through its mailbox.
+//! Its state is cached: a restart opens all links again. Requests and responses do not pass through its
+//! mailbox.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -35,7 +36,7 @@ const UNREACHABLE_LOG_INTERVAL: Duration = Duration::from_secs(60);
 pub(super) enum LinksMessage {
     /// There is a new list of peers.
     ConnectTo,
-    /// A peer introduces itself: may it have a link?
+    /// A peer has sent its hello; the reply accepts or refuses the link.
     Admit {
         hello: Box<Hello>,
         reply: Reply<Result<(), ServiceError>>,
@@ -58,7 +59,7 @@ pub(super) enum LinksMessage {
     Cut { node: NodeId, reason: String },
     /// The dispatcher has ended.
     DispatcherEnded,
-    /// Time has passed.
+    /// The periodic tick.
     Tick(Tick),
 }
 
@@ -84,7 +85,8 @@ impl LinksActor {
         }
     }
 
-    /// Logs once that a node cannot be reached, and again when the reason is another for longer than a moment.
+    /// Logs once that a node is unreachable, and again if the reason changes, at most once per
+    /// [`UNREACHABLE_LOG_INTERVAL`].
     fn log_unreachable(&mut self, node: NodeId, reason: &str) {
         let is_known = self
             .unreachable
@@ -195,7 +197,7 @@ impl LinksActor {
             live.remove(&node);
         });
         let reason = connection.end_reason().to_owned();
-        // Should the node be away, the next attempt to reach it says so.
+        // If the node is down, the next dial logs a warning.
         tracing::debug!(%node, reason, "link closed");
         self.note_error(node, reason, None);
         if let Some(standing) = self.shared.board.lock().get_mut(&node) {
@@ -216,7 +218,7 @@ impl LinksActor {
         change(self.shared.board.lock().entry(node).or_default());
     }
 
-    /// Keeps why a link is down; of nodes that are no peers nothing is kept.
+    /// Records why a link is down; nothing is recorded for nodes that are not peers.
     fn note_error(&self, node: NodeId, error: String, code: Option<Code>) {
         if let Some(standing) = self.shared.board.lock().get_mut(&node) {
             standing.last_error = Some(error);
@@ -251,7 +253,7 @@ impl LinksActor {
         for connection in live.values().filter(|connection| connection.has_ended()) {
             self.ended(connection, ctx);
         }
-        // One that came in while this node knew less than now.
+        // Close the links of nodes that the filter accepted under an older membership, and now refuses.
         for node in live.keys() {
             if let Err(refusal) = self.shared.let_in(*node) {
                 self.cut(*node, &handshake::HandshakeError::Refused(refusal).to_string());

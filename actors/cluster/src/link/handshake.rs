@@ -28,7 +28,7 @@ use crate::identity::{
 };
 use troupe_runtime::Deadline;
 
-/// Why there is no link.
+/// Why a handshake failed.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum HandshakeError {
     #[error(transparent)]
@@ -49,7 +49,7 @@ pub(super) enum HandshakeError {
     Session(String),
 }
 
-/// Serves a connection that was accepted, as far as it goes without an open link.
+/// Serves an accepted connection according to its protocol; for a link, until the link is open.
 pub(super) async fn accept(
     shared: Arc<LinkManagerState>,
     tcp: TcpStream,
@@ -131,7 +131,7 @@ async fn accept_tls(
     Ok((protocol, stream.into()))
 }
 
-/// Whose certificate the other side of a stream has shown.
+/// The node that the peer's certificate names.
 fn peer_of(stream: &NodeStream) -> Result<NodeId, HandshakeError> {
     let certificates = stream.get_ref().1.peer_certificates().unwrap_or_default();
     let certificate = certificates
@@ -272,7 +272,7 @@ fn agree(
     })
 }
 
-/// Gives the stream to a session.
+/// Starts a session on the stream.
 async fn begin(
     shared: &Arc<LinkManagerState>,
     ground: SessionParent,
@@ -282,7 +282,7 @@ async fn begin(
     is_server: bool,
 ) -> Result<Arc<PeerConnection>, HandshakeError> {
     let connection = PeerConnection::new(agreement, &shared.settings, Arc::clone(&shared.services));
-    // Ends the connection if this future is dropped: the time is over, or the actor has ended.
+    // Ends the connection if this future is dropped: at the timeout, or when the actor stops.
     let unopened = EndOnDrop(Some(Arc::clone(&connection)));
     shared.enter(&connection);
     let start = SessionStart {
@@ -317,7 +317,8 @@ impl Drop for EndOnDrop {
     }
 }
 
-/// What a node is called among sessions: another name after each start, so that nothing of an earlier one is taken for it.
+/// A node's name in sessions. It changes with each start, so that the state of an earlier start is never
+/// taken for the current one.
 fn session_name(node: NodeId, generation: Generation) -> String {
     format!("{node}#{generation}")
 }

@@ -1,4 +1,4 @@
-//! How the rest of the node talks to other nodes.
+//! The links' interface for the rest of the node.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -31,15 +31,15 @@ pub struct Peer {
     pub address: String,
 }
 
-/// A link came or went.
+/// A link went up or down.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LinkEvent {
     Up {
         node: NodeId,
-        /// Which of the other node's starts.
+        /// The other node's start count.
         generation: Generation,
     },
-    /// It is closed; another attempt follows.
+    /// The link is closed; a reconnect follows.
     Down { node: NodeId },
 }
 
@@ -49,14 +49,14 @@ pub type NodeStream = tokio_rustls::TlsStream<tokio::net::TcpStream>;
 /// A stream on which another node speaks HTTP to this one.
 #[derive(Debug)]
 pub struct HttpStream {
-    /// Who, as its certificate says.
+    /// The sender, as its certificate names it.
     pub from: NodeId,
     pub stream: NodeStream,
 }
 
 /// Decides which other nodes may have connections to this one.
 pub trait PeerFilter: Send + Sync + 'static {
-    /// Lets a node in whose certificate is good, or says why not.
+    /// Accepts or refuses a node that has a valid certificate.
     ///
     /// # Errors
     /// The reason for the refusal, which the other node receives.
@@ -80,10 +80,8 @@ pub struct LinksHandle {
 }
 
 impl LinksHandle {
-    /// Asks a service of another node. It ends in any case: with the answer, at the deadline, or when the link ends.
-    ///
-    /// # Errors
-    /// See [`LinkError`].
+    /// Sends a request to a service of another node. Always completes: with the response, at the deadline, or
+    /// when the connection ends.
     pub async fn ask(
         &self,
         to: NodeId,
@@ -100,7 +98,7 @@ impl LinksHandle {
     /// Asks as [`ask`](Self::ask), with parts (progress, pieces of a long answer, events) before the answer.
     ///
     /// # Errors
-    /// See [`LinkError`]; what goes wrong later comes as the stream's end.
+    /// See [`LinkError`]; later errors arrive as the stream's end.
     pub async fn stream(
         &self,
         to: NodeId,
@@ -118,8 +116,8 @@ impl LinksHandle {
         Ok(LinkStream::remote(to, deadline, question, items))
     }
 
-    /// Tells a service of another node something: at most once, without an answer. Messages of up to 4 KiB overtake
-    /// larger ones.
+    /// Sends a one-way message to a service of another node, with at-most-once delivery. Messages of up to 4
+    /// KiB overtake larger ones.
     ///
     /// # Errors
     /// [`LinkError::Unreachable`], [`LinkError::Overloaded`], [`LinkError::TooLarge`].
@@ -131,12 +129,12 @@ impl LinksHandle {
         self.connection(to)?.tell(service, &message)
     }
 
-    /// Says who answers for a service at this node.
+    /// Registers the handler of a service on this node.
     pub fn serve(&self, service: Service, handler: Arc<dyn LinkService>) {
         self.shared.services.set(service, &handler);
     }
 
-    /// Sets what decides about newcomers. Without it none is admitted.
+    /// Sets the handler that admits new nodes. Without one, no node is admitted.
     pub fn enrol_with(&self, desk: Arc<dyn EnrolDesk>) {
         *self.shared.desk.write() = Some(desk);
     }
@@ -149,12 +147,13 @@ impl LinksHandle {
         let _ = self.shared.mailbox.tell(LinksMessage::ConnectTo);
     }
 
-    /// Says who decides which nodes may have connections. Without it all may that have a certificate of the cluster.
+    /// Sets the filter of peers. Without one, every node with a certificate of the cluster may connect.
     pub fn guard_with(&self, gate: Arc<dyn PeerFilter>) {
         *self.shared.gate.write() = Some(gate);
     }
 
-    /// What another node said when it refused this one because it was removed from the cluster; nothing when none did.
+    /// The message of a peer that refused this node because it was removed from the cluster; `None` if no
+    /// peer has.
     pub fn dismissed(&self) -> watch::Receiver<Option<String>> {
         self.shared.dismissed.subscribe()
     }
@@ -211,7 +210,7 @@ impl LinksHandle {
             .map(|connection| connection.opened_at())
     }
 
-    /// Where each link stands.
+    /// The status of each link.
     pub fn status(&self) -> Vec<LinkStatus> {
         self.shared.status()
     }
@@ -221,13 +220,13 @@ impl LinksHandle {
         self.shared.connection(node)?.pulse().distance()
     }
 
-    /// Links that come and go. Who lags reads [`status`](Self::status) again.
+    /// Events of links that go up or down. A subscriber that lags must read [`status`](Self::status) again.
     pub fn subscribe(&self) -> broadcast::Receiver<LinkEvent> {
         self.shared.events.subscribe()
     }
 
-    /// Completes when the link to a node goes down after this was called. A link notices that its peer is silent, which
-    /// other connections to it do not.
+    /// Completes when the link to a node goes down after this was called. A link detects a silent peer; other
+    /// connections to that peer do not.
     pub fn lost(&self, node: NodeId) -> impl Future<Output = ()> + Send + use<> {
         let mut events = self.subscribe();
         let links = self.clone();

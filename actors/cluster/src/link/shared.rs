@@ -1,4 +1,4 @@
-//! What the handle, the actor and the connections of a node's links have in common.
+//! The state that the handle, the actor and the connections of a node's links share.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -22,7 +22,7 @@ use super::settings::LinkSettings;
 use crate::identity::{ClusterIdentity, EnrolDesk};
 use troupe_runtime::Mailbox;
 
-/// Who answers for what at this node.
+/// The handler of each service on this node.
 #[derive(Default)]
 pub(super) struct LinkServices(ArcSwap<[Option<Arc<dyn LinkService>>; SERVICES_MAX]>);
 
@@ -70,7 +70,7 @@ impl Default for PeerState {
     }
 }
 
-/// The parent of the sessions in this life of the actor.
+/// The parent of the sessions; a restart of the actor replaces it.
 #[derive(Debug, Clone)]
 pub(super) struct SessionParent {
     pub dispatcher: u64,
@@ -93,7 +93,7 @@ pub(super) struct LinkManagerState {
     pub live: ArcSwap<HashMap<NodeId, Arc<PeerConnection>>>,
     /// Decides which nodes with a certificate may connect.
     pub gate: RwLock<Option<Arc<dyn PeerFilter>>>,
-    /// What the first peer said that refused this node because it was removed.
+    /// The message of a peer that refused this node because it was removed.
     pub dismissed: watch::Sender<Option<String>>,
     by_key: RwLock<HashMap<u64, Arc<PeerConnection>>>,
     /// Written by the actor only.
@@ -141,7 +141,7 @@ impl LinkManagerState {
         connection.cloned()
     }
 
-    /// Whether a node may come in. Its certificate is good; so is that of one that was removed.
+    /// Whether a node may connect. A valid certificate is not enough: a removed node has one, too.
     pub(super) fn let_in(&self, node: NodeId) -> Result<(), ServiceError> {
         match self.gate.read().as_ref() {
             Some(gate) => gate.let_in(node),
@@ -166,7 +166,7 @@ impl LinkManagerState {
             .retain(|_, connection| !connection.has_ended());
     }
 
-    /// Ends every connection: a new life of the actor begins with none.
+    /// Ends every connection: a restarted actor begins with none.
     pub(super) fn end_all(&self, reason: &str) {
         for connection in self.by_key.write().drain().map(|(_, connection)| connection) {
             connection.end(reason);
@@ -174,7 +174,7 @@ impl LinkManagerState {
         self.live.store(Arc::default());
     }
 
-    /// How this node introduces itself on a new connection, and the key it has drawn for it.
+    /// This node's hello for a new connection, with a random key for that connection.
     pub(super) fn hello(&self, ground: &SessionParent) -> Hello {
         let (wire_min, wire_max) = self.settings.wire_versions;
         Hello {
