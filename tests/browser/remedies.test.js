@@ -72,6 +72,29 @@ test("an operator is told which remedies need an administrator", async () => {
   await warningsOf(page).first().getByText("Replace secret: ask an administrator").waitFor();
 });
 
+test("a server that refuses its credentials shows a button to an administrator, and tells a user whom to ask", async () => {
+  const admin = await loggedIn(browser, node);
+  const main = admin.locator("main");
+  await visit(admin, "/registry/servers/crm");
+  await main.getByRole("button", { name: "Replace secret" }).waitFor();
+  assert.doesNotMatch(await warningsOf(admin).first().innerText(), /`|troupe |add the header/);
+  await visit(admin, "/registry/servers/crm/tools");
+  const alert = main.getByRole("alert");
+  await alert.getByText("The access token expired").waitFor();
+  assert.doesNotMatch(await alert.innerText(), /`|troupe |add the header|ask an administrator/);
+  await assertAccessibleOnAllScreens(admin, "remedies-tools");
+  await alert.getByRole("button", { name: "Edit credentials" }).click();
+  await admin.getByRole("dialog", { name: "Edit crm" }).getByLabel("URL", { exact: true }).waitFor();
+
+  const user = await loggedIn(browser, node, {}, (await node.send("POST", "/api/v1/keys", { name: "reader", role: "user" })).key);
+  for (const route of ["/registry/servers/crm", "/registry/servers/crm/tools"]) {
+    await visit(user, route);
+    await user.locator("main").getByText("ask an administrator").waitFor();
+    assert.equal(await user.getByRole("button", { name: /credentials|secret/ }).count(), 0);
+    assert.doesNotMatch(await user.locator("main").innerText(), /`|troupe server|troupe secret|add the header/);
+  }
+});
+
 test("offline servers come before a failing tool, and each button leads to the end of its warning", async () => {
   const page = await loggedIn(browser, node);
   const [{ id }] = (await node.get("/api/v1/call-records?server=crm")).items;

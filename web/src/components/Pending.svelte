@@ -3,11 +3,11 @@
   import Loading from "./Loading.svelte";
   import Problem from "./Problem.svelte";
 
-  let { error, what, again }: { error: Error | null; what?: string; again?: () => void } = $props();
+  let { error, what, server, again }: { error: Error | null; what?: string; server?: string; again?: () => void } = $props();
 </script>
 
 {#if error}
-  <div class="p-4"><Problem {error} what={what && `The ${what} could not be loaded`} {again} /></div>
+  <div class="p-4"><Problem {error} what={what && `The ${what} could not be loaded`} {server} {again} /></div>
 {:else}
   <Loading label={what && `Loading ${what}`} />
 {/if}

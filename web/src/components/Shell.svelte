@@ -24,6 +24,7 @@
   import { live } from "$lib/live.svelte";
   import { helpHref } from "$lib/manual/addresses";
   import { redirect } from "$lib/redirect";
+  import { remedyDialog } from "$lib/remedy-dialog.svelte";
   import { session } from "$lib/session.svelte";
   import { type Theme, theme } from "$lib/theme.svelte";
   import { toasts } from "$lib/toasts.svelte";
@@ -60,6 +61,11 @@
   let isSearching = $state(false);
 
   $effect(() => approvals.watch());
+  // A remedy's dialog belongs to its page.
+  $effect(() => {
+    location;
+    return () => (remedyDialog.current = null);
+  });
 
   function skip(event: MouseEvent) {
     event.preventDefault();
@@ -84,6 +90,9 @@
 
 <svelte:window onkeydown={keydown} />
 {#if isSearching}<GoTo onclose={() => (isSearching = false)} />{/if}
+{#each remedyDialog.current ? [remedyDialog.current] : [] as dialog (dialog)}
+  {#await import("../routes/registry/RemedyDialog.svelte") then { default: RemedyDialog }}<RemedyDialog {dialog} />{/await}
+{/each}
 <a href="#main" class="btn btn-primary fixed top-2 left-2 z-50 -translate-y-20 focus:translate-y-0" onclick={skip}>Skip to content</a>
 <div class="grid h-full grid-cols-[minmax(0,1fr)] grid-rows-[minmax(0,1fr)_auto] md:grid-cols-[4.75rem_minmax(0,1fr)] md:grid-rows-[minmax(0,1fr)]">
   <header class="bg-surface border-line order-2 flex items-center border-t px-2 md:order-none md:flex-col md:border-t-0 md:border-r md:px-0 md:py-3">

@@ -16,6 +16,7 @@ export class ProblemError extends Error {
     readonly sandboxRefusal?: Problem["sandbox_refusal"],
     readonly requires?: Problem["requires"],
     readonly reason?: Problem["reason"],
+    readonly failure?: Problem["failure"],
   ) {
     super(message);
     this.name = "ProblemError";
@@ -140,7 +141,7 @@ export async function problemOf(response: Response): Promise<ProblemError> {
   try {
     const body = (await response.json()) as Partial<Problem>;
     const message = body.detail || body.title || response.statusText;
-    return new ProblemError(response.status, message, body.code, body.correlation_id ?? correlationId, body.type, body.sandbox_refusal, body.requires, body.reason);
+    return new ProblemError(response.status, message, body.code, body.correlation_id ?? correlationId, body.type, body.sandbox_refusal, body.requires, body.reason, body.failure);
   } catch {
     const message = PROXY_ANSWERS[response.status] ?? `${response.status} ${response.statusText}`.trim();
     return new ProblemError(response.status, message, undefined, correlationId);

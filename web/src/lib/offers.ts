@@ -6,6 +6,8 @@ import { registry } from "./registry";
 import type { CallToolResponse } from "./types";
 
 export type OfferSource = {
+  /** The registered server; absent for an endpoint. */
+  server?: string;
   tools(options?: CallOptions): Promise<Tool[]>;
   resources(options?: CallOptions): Promise<McpResource[]>;
   prompts(options?: CallOptions): Promise<Prompt[]>;
@@ -16,6 +18,7 @@ export type OfferSource = {
 
 export function ofServer(name: string): OfferSource {
   return {
+    server: name,
     tools: (options) => registry.tools(name, options),
     resources: (options) => registry.resources(name, options),
     prompts: (options) => registry.prompts(name, options),

@@ -31,6 +31,11 @@ export function serverHref(name: string): string {
   return `#/registry/servers/${encodeURIComponent(name)}`;
 }
 
+/** The page of a node, or the list of nodes if the name is empty. */
+export function nodeHref(name: string): string {
+  return name ? `#/console/nodes/${name}` : "#/console/nodes";
+}
+
 /** The page of an actor, by its number or path. */
 export function actorHref(actor: string | number, node: string | null | undefined): string {
   return `#/console/actors/${encodeURIComponent(actor)}${node ? `@${node}` : ""}`;

@@ -11,6 +11,7 @@
   import type { ToolCall, Turn } from "$lib/types";
   import Markdown from "../../components/Markdown.svelte";
   import ResultView from "../../components/ResultView.svelte";
+  import ServerFailure from "../../components/ServerFailure.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
   import Values from "../../components/Values.svelte";
   import CallList from "./CallList.svelte";
@@ -61,7 +62,10 @@
         </div>
         {#if call.table}<Rows table={call.table} tool={call.tool} />{/if}
       {:else if call.problem}
-        <p class="break-words">{call.problem.detail} <a class="link text-xs" href={errorHref(call.problem.code)} target="_blank" rel="noreferrer">{call.problem.code}</a></p>
+        <div>
+          {#if call.problem.failure}<ServerFailure failure={call.problem.failure} server={call.server} />{:else}<p class="break-words">{call.problem.detail}</p>{/if}
+          <a class="link text-xs" href={errorHref(call.problem.code)} target="_blank" rel="noreferrer">{call.problem.code}</a>
+        </div>
       {/if}
       <a class="link text-xs" href="/registry/servers/{encodeURIComponent(call.server)}/tools" use:link>Tools of {call.server}</a>
     </div>

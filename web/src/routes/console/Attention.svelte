@@ -4,23 +4,17 @@
   import { cluster } from "$lib/console/cluster.svelte";
   import type { Attention } from "$lib/types";
   import Loading from "../../components/Loading.svelte";
-  import EditServer from "../registry/EditServer.svelte";
-  import RestartServer from "../registry/RestartServer.svelte";
-  import SecretDialog from "../registry/SecretDialog.svelte";
   import WarningItem from "./WarningItem.svelte";
 
   let { server, clients, node }: { server?: string; clients?: string[]; node?: string } = $props();
 
   const SHOWN_MIN = 6;
-  /** The warning whose dialog is open. The dialog must outlast changes of the list. */
-  let opened = $state.raw<Attention | null>(null);
   let showsAll = $state(false);
 
   const isAll = $derived(!server && !clients && !node);
   const warnings = $derived([...cluster.warnings, ...cluster.notes].filter(isMeant));
   /** No error is folded away. */
   const shown = $derived(showsAll ? warnings : warnings.slice(0, Math.max(SHOWN_MIN, warnings.findLastIndex(({ severity }) => severity === "error") + 1)));
-  const onclose = () => (opened = null);
 
   function isMeant(warning: Attention): boolean {
     if (isAll) return warning.severity !== "info" || warning.scope !== "client";
@@ -33,7 +27,7 @@
   <section aria-label="Needs attention" class="panel">
     <h2 class="sr-only">Needs attention</h2>
     <ul class="divide-line divide-y">
-      {#each shown as warning, index (index)}<WarningItem {warning} ondialog={() => (opened = warning)} />{/each}
+      {#each shown as warning, index (index)}<WarningItem {warning} />{/each}
     </ul>
     {#if shown.length < warnings.length}<button type="button" class="btn btn-quiet btn-small m-2" onclick={() => (showsAll = true)}>Show {warnings.length - shown.length} less urgent</button>{/if}
   </section>
@@ -41,11 +35,4 @@
   <Loading />
 {:else if isAll}
   <p class="panel text-muted flex items-center gap-2 px-4 py-3 text-sm">{#if cluster.isOld}Warnings are unknown, because the node does not respond.{:else}<CircleCheck class="text-ok size-4" aria-hidden="true" />No warnings.{/if}</p>
-{/if}
-{#if opened?.remedy?.action === "set_secret"}
-  <SecretDialog title="{opened.remedy.label} {opened.remedy.target}" name={opened.remedy.target ?? undefined} {onclose} onsaved={cluster.read} />
-{:else if opened?.remedy?.action === "edit_server"}
-  <EditServer name={opened.subject} {onclose} onsaved={cluster.read} />
-{:else if opened}
-  <RestartServer name={opened.subject} {onclose} />
 {/if}

@@ -11,6 +11,7 @@
   import type { ServerDetail } from "$lib/types";
   import { virtualServers } from "$lib/virtual/api";
   import CopyBox from "../../components/CopyBox.svelte";
+  import ServerFailure from "../../components/ServerFailure.svelte";
   import Values from "../../components/Values.svelte";
   import Attention from "../console/Attention.svelte";
   import CallList from "../console/calls/CallList.svelte";
@@ -21,7 +22,7 @@
   import ToolSummary from "./ToolSummary.svelte";
   import UptimeBar from "./UptimeBar.svelte";
 
-  let { server, onmoved }: { server: ServerDetail; onmoved: () => void } = $props();
+  let { server, onchanged }: { server: ServerDetail; onchanged: () => void } = $props();
 
   /** Of its own, so that other changes of the server cause no request. */
   const name = $derived(server.name);
@@ -32,7 +33,7 @@
   const virtual = polled(() => null, () => virtualServers.list());
   const history = $derived(fresh.data ?? server.history);
   const hasOutageWarning = $derived(cluster.warnings.some(({ subject, severity, id }) => subject === name && severity === "error" && !id));
-  const usesLogin = $derived(login.data?.received_at_s !== undefined || server.health.last_error_code === "T3013");
+  const usesLogin = $derived(login.data?.received_at_s !== undefined || server.health.failure?.remedy?.action === "log_in");
   const facts = $derived(
     [
       ["Name", server.name],
@@ -83,10 +84,10 @@
 {#if !session.may("operator") && statusOf(server) === "failing"}
   <p class="panel p-4 text-sm">This server has failed lately, although some of its tools may work. Operators can see the cause.</p>
 {/if}
-{#if server.last_error && server.status !== "online" && !hasOutageWarning}
+{#if server.last_error && server.health.failure && server.status !== "online" && !hasOutageWarning}
   <div class="bg-bad-soft border-bad/40 rounded-xl border p-4 text-sm">
     <p class="font-semibold">Last error <span class="text-muted font-normal">{moment(server.health.last_error_at)}</span></p>
-    <p class="mt-1 break-words">{server.last_error}</p>
+    <div class="mt-1"><ServerFailure failure={server.health.failure} server={name} {onchanged} /></div>
     {#if server.health.last_error_code}<a class="link text-xs" href={errorHref(server.health.last_error_code)} target="_blank" rel="noreferrer">About error {server.health.last_error_code}</a>{/if}
   </div>
 {/if}
@@ -134,7 +135,7 @@
     {#if transport?.type === "stdio" && session.may("admin")}<SandboxPanel {server} />{/if}
   </div>
   <div class="space-y-4">
-    {#if server.placement}<PlacementPanel name={server.name} placement={server.placement} {onmoved} />{/if}
+    {#if server.placement}<PlacementPanel name={server.name} placement={server.placement} onmoved={onchanged} />{/if}
     <section class="panel">
       <div class="panel-head"><h2>Details</h2></div>
       <div class="p-4"><Values values={facts} /></div>

@@ -7,7 +7,6 @@
   import { poll } from "$lib/poll";
   import { isBuiltIn, registry, startText } from "$lib/registry";
   import { owned } from "$lib/resource.svelte";
-  import { logInAt } from "$lib/server-login";
   import { session } from "$lib/session.svelte";
   import { toasts } from "$lib/toasts.svelte";
   import type { ServerDetail } from "$lib/types";
@@ -66,9 +65,11 @@
       "servers",
       (event) => {
         if (event.topic !== "server" || event.server.name !== name) return;
+        // An event has the sentence of an error, but not its parts.
+        const hasNewError = !!event.server.last_error && event.server.last_error !== server.data?.last_error;
         // An event omits `starting` and `idle` when they have ended, and knows nothing of calls.
         server.update((known) => known && { ...known, starting: undefined, idle: undefined, ...event.server, is_failing: known.is_failing });
-        if (event.server.status === "online" && server.data?.operation.sandbox && !server.data.restrictions) read();
+        if (hasNewError || (event.server.status === "online" && server.data?.operation.sandbox && !server.data.restrictions)) read();
       },
       read,
     ),
@@ -93,14 +94,11 @@
     <h1 class="min-w-0 truncate">{server.data?.title || name}</h1>
     <Managed table="servers" {name} />
     {#if server.data}
-      <StatusBadge status={cluster.stateOf(server.data)} detail={server.data.last_error} />
+      <StatusBadge status={cluster.stateOf(server.data)} detail={server.data.last_error && server.data.health.failure?.message} />
       {#if server.data.starting}<span class="text-muted text-xs tabular-nums">{startText(server.data.starting, now())}</span>{/if}
     {/if}
     {#if server.data && mayProbe && !isBuiltIn(server.data)}
       <div class="ml-auto flex flex-wrap gap-2">
-        {#if mayEdit && server.data.health.last_error_code === "T3013"}
-          <button type="button" class="btn btn-small btn-primary h-8" onclick={() => logInAt(name)}>Log in to the service</button>
-        {/if}
         <button type="button" class="btn btn-small h-8" disabled={probing} onclick={probe}>{probing ? "Checking …" : "Check health"}</button>
         {#if server.data.enabled}<button type="button" class="btn btn-small h-8" onclick={() => (restarting = true)}>Restart</button>{/if}
         {#if session.readsRecords}<a class="btn btn-small h-8" href="#{callsAddress({ server: name })}">Call records</a>{/if}
@@ -118,7 +116,7 @@
   {#if !server.data}
     <Pending error={server.error} what="server" again={read} />
   {:else if tab === "overview"}
-    <div class="space-y-4"><ServerOverview server={server.data} onmoved={read} /></div>
+    <div class="space-y-4"><ServerOverview server={server.data} onchanged={read} /></div>
   {:else if tab === "tools" || tab === "resources" || tab === "prompts"}
     {#key `${name}/${tab}`}<TryList {name} kind={tab} hasRecords={mayEdit} />{/key}
   {:else if tab === "log" && mayProbe}

@@ -5,6 +5,7 @@
   import { duration, plural } from "$lib/format";
   import { reveal } from "$lib/reveal";
   import type { TestReport } from "$lib/types";
+  import ServerFailure from "../../components/ServerFailure.svelte";
 
   let { report, name }: { report: TestReport; name?: string } = $props();
 </script>
@@ -20,7 +21,8 @@
       {[report.server_info, report.protocol_version && `MCP ${report.protocol_version}`, report.tools_count != null && plural(report.tools_count, "tool")].filter(Boolean).join(" · ")}
     </p>
   {:else}
-    <p class="mt-1 break-words">{report.error}{#if report.error_code} <a class="link text-xs" href={errorHref(report.error_code)} target="_blank" rel="noreferrer">{report.error_code}</a>{/if}</p>
+    {#if report.failure}<div class="mt-1"><ServerFailure failure={report.failure} /></div>{/if}
+    {#if report.error_code}<a class="link text-xs" href={errorHref(report.error_code)} target="_blank" rel="noreferrer">About error {report.error_code}</a>{/if}
   {/if}
   {#if report.log_tail.length > 0}
     <details class="mt-2">

@@ -149,7 +149,7 @@
       </p>
     {/each}
     {#if error}
-      <Problem {error} what="The call failed" />
+      <Problem {error} what="The call failed" server={source.server} />
     {:else if answer}
       <section class="panel">
         <div class="panel-head">

@@ -66,7 +66,7 @@
 </script>
 
 {#if !offers.data}
-  <Pending error={offers.error} what={kind} again={read} />
+  <Pending error={offers.error} what={kind} server={source.server} again={read} />
 {:else if offers.data.length === 0}
   <div class="panel"><Empty title="No {kind}" icon={Wrench}>{name} has no {kind}.</Empty></div>
 {:else}
