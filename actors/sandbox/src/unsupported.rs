@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Instant;
 
-use troupe_protocol::server::{Sandbox, SandboxSupport};
+use troupe_protocol::server::SandboxSupport;
 
 use crate::{ConfinedProgram, ConfinementMeans, LaunchRequest, OnRefusal, Refusal};
 
@@ -39,10 +39,6 @@ impl Launcher {
         false
     }
 
-    pub async fn check_hosts(&self, _allowed: &Sandbox) -> Result<(), String> {
-        Err(REASON.to_owned())
-    }
-
     pub async fn namespace_remedies(&self) -> Option<String> {
         None
     }
@@ -53,7 +49,7 @@ impl Launcher {
 }
 
 impl ProcessConfiner {
-    pub fn hide(&mut self, _secrets: Vec<PathBuf>) {}
+    pub fn hide(&mut self, _secrets: Vec<PathBuf>, _login_folder: Option<PathBuf>) {}
 
     pub async fn means(&self) -> Option<ConfinementMeans> {
         None
@@ -80,6 +76,10 @@ impl ConfinedLaunch {
 }
 
 impl ConfinedProcess {
+    pub fn closed_home(&self) -> Option<&Path> {
+        match *self {}
+    }
+
     pub async fn follow_secrets(&self, _process: u32) -> String {
         match *self {}
     }

@@ -156,15 +156,9 @@ pub fn upstreams(
 ) -> UpstreamSettings {
     let settings = &config.upstream;
     let mut launcher = Launcher::new(OWN_PROGRAM.into(), data, settings.sandbox_proxy);
-    let mut secrets = config.secret_paths();
-    if let Some(folder) = troupe_machine::login_folder() {
-        // A folder that exists is hidden before a first login writes to it. Otherwise it is hidden when it appears.
-        if !folder.starts_with(data) {
-            let _ = std::fs::create_dir(&folder);
-        }
-        secrets.push(folder);
-    }
-    launcher.confiner.hide(secrets);
+    launcher
+        .confiner
+        .hide(config.secret_paths(), troupe_machine::login_folder());
     UpstreamSettings {
         message_bytes_max: settings.message_bytes_max.count(),
         calls_in_flight_max: settings.calls_in_flight_max.count(),

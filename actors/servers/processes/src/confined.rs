@@ -53,6 +53,16 @@ pub struct SecretProtection {
 }
 
 impl SecretProtection {
+    /// For the server's log: why the process cannot use its home as usual.
+    pub fn home_restriction(&self) -> Option<String> {
+        let home = self.confined.as_ref()?.closed_home()?.display();
+        Some(format!(
+            "this command cannot create or replace files directly in {home}, and sees new ones there only after a restart. It is \
+             shared, and without user namespaces Troupe has no other way to keep the node's secrets from it. Use a subfolder, or \
+             see `troupe doctor`"
+        ))
+    }
+
     /// Keeps it up while the node's secret files change. Returns the reason when the process has to end instead.
     pub async fn lost(&self, process: Option<u32>) -> String {
         match self.confined.as_ref().zip(process) {

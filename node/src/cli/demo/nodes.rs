@@ -204,6 +204,10 @@ fn spawn(sandbox: &Sandbox, node: &NodeCommand) -> io::Result<Child> {
     for (name, _) in env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"OTEL_")) {
         command.env_remove(name);
     }
+    // A node creates the login folder in order to hide it, and the demo must leave nothing behind.
+    if troupe_machine::login_folder().is_some_and(|folder| !folder.exists()) {
+        command.env("XDG_CONFIG_HOME", node.working_directory.join("config"));
+    }
     command.stderr(File::create(node.data.with_extension("log"))?);
     sandbox.spawn(command)
 }

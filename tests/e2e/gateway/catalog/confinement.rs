@@ -91,6 +91,11 @@ struct Machine {
 impl Machine {
     /// `data` is relative to the home folder.
     async fn start(runner: Vec<String>, data: &str) -> Option<Self> {
+        Self::with_folders(runner, data, &[]).await
+    }
+
+    /// The home has these folders before the node starts.
+    async fn with_folders(runner: Vec<String>, data: &str, folders: &[&str]) -> Option<Self> {
         parts::sandbox()?;
         let command = parts::filesystem(Path::new("/"))?;
         let folder = tempfile::tempdir().unwrap();
@@ -100,9 +105,8 @@ impl Machine {
         let passphrase = root.join("etc/passphrase");
         save_secret(&passphrase);
         fs::create_dir_all(home.join("notes")).unwrap();
-        // A person has this folder, and a new service does not.
-        if data != home {
-            fs::create_dir(home.join(".config")).unwrap();
+        for name in folders {
+            fs::create_dir_all(home.join(name)).unwrap();
         }
         fs::write(home.join("notes/hours.txt"), "Open on Mondays.").unwrap();
         symlink(&data, root.join("link")).unwrap();
@@ -211,6 +215,9 @@ async fn with_landlock_alone_a_command_is_confined_once_it_is_shared() {
     let ada = share(&machine.node, "files").await;
     machine.assert_hides_secrets(&ada).await;
     assert_eq!(read(&ada, machine.home.join("new.txt")).await.unwrap(), "written");
+    assert!(write(&ada, machine.home.join("later.txt")).await.is_err());
+    let log = printed(&machine.node, "server log files").await;
+    assert_has(&log, &[&format!("directly in {}", machine.home.display())]);
     for folder in [".cache", ".npm", ".local/share/uv"] {
         write(&ada, machine.home.join(folder).join("new")).await.unwrap();
     }
@@ -226,8 +233,11 @@ async fn with_landlock_alone_a_command_is_confined_once_it_is_shared() {
 
 #[tokio::test]
 async fn in_the_environment_of_the_service_a_user_reads_no_secret() {
-    for runner in [with_namespaces(), with_landlock_alone()] {
-        let Some(machine) = Machine::start(runner, "").await else {
+    // If commands have a `.config`, a login follows its link into their home.
+    let homes: [&[&str]; 2] = [&[], &[".config/git"]];
+    let machines = homes.map(|folders| [(with_namespaces(), folders), (with_landlock_alone(), folders)]);
+    for (runner, folders) in machines.into_iter().flatten() {
+        let Some(machine) = Machine::with_folders(runner, "", folders).await else {
             return;
         };
         let ada = share(&machine.node, "files").await;

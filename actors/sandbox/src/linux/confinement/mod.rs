@@ -71,6 +71,7 @@ pub struct ProcessConfiner {
     launcher: PathBuf,
     data: PathBuf,
     secrets: Arc<SecretPaths>,
+    login_folder: Option<PathBuf>,
     means: OnceCell<Option<ConfinementMeans>>,
 }
 
@@ -88,6 +89,7 @@ pub struct ConfinedProcess {
     paths: HiddenPaths,
     secrets: Arc<SecretPaths>,
     found: FoundSecrets,
+    closed_home: Option<PathBuf>,
     _temporary: Option<TempDir>,
 }
 
@@ -97,13 +99,16 @@ impl ProcessConfiner {
             launcher,
             data: data.to_owned(),
             secrets: Arc::default(),
+            login_folder: None,
             means: OnceCell::new(),
         }
     }
 
     /// Sets the files and folders that are hidden beside the data folder. They need not exist yet.
-    pub fn hide(&mut self, secrets: Vec<PathBuf>) {
+    pub fn hide(&mut self, mut secrets: Vec<PathBuf>, login_folder: Option<PathBuf>) {
+        secrets.extend(login_folder.clone());
         self.secrets = Arc::new(SecretPaths::new(secrets));
+        self.login_folder = login_folder;
     }
 
     /// The best means that work on this system, found by trying them once.
@@ -141,17 +146,27 @@ impl ProcessConfiner {
         let data = self.data.clone();
         let launcher = self.launcher.clone();
         let secrets = Arc::clone(&self.secrets);
+        let login_folder = self.login_folder.clone();
         let plan = move || {
             let data = data.canonicalize().doing("find the data folder")?;
+            let hidden = [data.clone()].into();
+            let mut paths = HiddenPaths { data, hidden, kept };
+            if let Some(folder) = &login_folder {
+                create_unless_hidden(folder, &paths);
+            }
             let found = secrets.find();
-            let hidden = found.keys().cloned().chain([data.clone()]).collect();
-            let paths = HiddenPaths { data, hidden, kept };
+            paths.hidden.extend(found.keys().cloned());
             if program.cwd.is_none() {
                 program.cwd = std::env::current_dir().ok().filter(|cwd| paths.hides(cwd));
             }
             let mut temporary = None;
+            let mut closed_home = None;
             if means == ConfinementMeans::Landlock {
-                temporary = make_room(&mut program, &paths)?;
+                closed_home = variable(&program, "HOME").filter(|home| paths.is_parent(home));
+                if let Some(home) = &closed_home {
+                    create_tool_folders(home);
+                }
+                temporary = own_temporary_folder(&mut program, &paths)?;
             }
             let process = ConfinedProcess {
                 launcher,
@@ -159,6 +174,7 @@ impl ProcessConfiner {
                 paths: paths.clone(),
                 secrets,
                 found,
+                closed_home,
                 _temporary: temporary,
             };
             let target = PlanTarget::Program(program);
@@ -174,31 +190,42 @@ impl ProcessConfiner {
     }
 }
 
-/// Creates the folders that the program could not create in the parents of secrets. Returns its temporary folder, if it needs one.
-fn make_room(program: &mut ConfinedProgram, paths: &HiddenPaths) -> Result<Option<TempDir>, String> {
-    let parents = paths.parents();
-    let is_closed = |folder: &Path| {
-        folder
-            .canonicalize()
-            .is_ok_and(|real| parents.contains(real.as_path()))
-    };
-    let variable = |name: &str| {
-        let mut variables = program.env.iter();
-        variables
-            .rfind(|(own, _)| own == name)
-            .map(|(_, value)| PathBuf::from(value))
-    };
-    if let Some(home) = variable("HOME").filter(|home| is_closed(home)) {
-        for folder in TOOL_FOLDERS {
-            // The home may be read-only, and most programs need none of them.
-            let _ = std::fs::DirBuilder::new()
-                .recursive(true)
-                .mode(0o700)
-                .create(home.join(folder));
-        }
+/// Only a folder that exists can be hidden before a secret is written to it.
+fn create_unless_hidden(folder: &Path, paths: &HiddenPaths) {
+    let existing = folder.ancestors().find_map(|outer| outer.canonicalize().ok());
+    if !existing.is_some_and(|outer| paths.hides(&outer)) {
+        // What the node cannot create, a login of its user cannot create either.
+        let _ = create_private_folder(folder);
     }
-    let usual = variable("TMPDIR").unwrap_or_else(|| "/tmp".into());
-    if !is_closed(&usual) {
+}
+
+/// The program could not create them in a home that is the parent of a secret.
+fn create_tool_folders(home: &Path) {
+    for folder in TOOL_FOLDERS {
+        // The home may be read-only, and most programs need none of them.
+        let _ = create_private_folder(&home.join(folder));
+    }
+}
+
+fn create_private_folder(folder: &Path) -> std::io::Result<()> {
+    std::fs::DirBuilder::new()
+        .recursive(true)
+        .mode(0o700)
+        .create(folder)
+}
+
+fn variable(program: &ConfinedProgram, name: &str) -> Option<PathBuf> {
+    let found = program.env.iter().rfind(|(own, _)| own == name);
+    found.map(|(_, value)| PathBuf::from(value))
+}
+
+/// Gives the program a temporary folder, if the usual one is the parent of a secret.
+fn own_temporary_folder(
+    program: &mut ConfinedProgram,
+    paths: &HiddenPaths,
+) -> Result<Option<TempDir>, String> {
+    let usual = variable(program, "TMPDIR").unwrap_or_else(|| "/tmp".into());
+    if !paths.is_parent(&usual) {
         return Ok(None);
     }
     let own = tempfile::tempdir_in(usual).doing("create a temporary folder")?;
@@ -222,6 +249,11 @@ impl ConfinedLaunch {
 }
 
 impl ConfinedProcess {
+    /// The home of the process, if Landlock lets it create no entry there.
+    pub fn closed_home(&self) -> Option<&Path> {
+        self.closed_home.as_deref()
+    }
+
     /// Hides the secret files that are created or replaced while the process runs: a new file has no cover. Returns the reason if
     /// the process has to end instead.
     pub async fn follow_secrets(&self, process: u32) -> String {

@@ -30,6 +30,13 @@ impl HiddenPaths {
         above.filter(|folder| !self.hides(folder)).collect()
     }
 
+    /// Whether a folder is one of the [`parents`](Self::parents), perhaps through a link. Blocks.
+    pub fn is_parent(&self, folder: &Path) -> bool {
+        folder
+            .canonicalize()
+            .is_ok_and(|real| self.parents().contains(real.as_path()))
+    }
+
     /// The largest files and folders without anything hidden, because Landlock can only allow. Blocks.
     pub fn open_paths(&self) -> Vec<PathBuf> {
         let parents = self.parents();
