@@ -25,7 +25,7 @@ use crate::virtual_server::VirtualDefinition;
 #[serde(default)]
 pub struct Setup {
     /// Access to servers without allow rules. Default: unchanged.
-    pub access: Option<AccessDefault>,
+    pub access: Option<AccessSetup>,
     /// Settings of all language models. Default: unchanged.
     pub assistant: Option<AssistantSetup>,
     /// Catalogues of servers.
@@ -64,6 +64,66 @@ pub struct Setup {
     /// Risks that `--strict` accepts, as `"KIND:NAME" = "REASON"`. An entry counts for as long as it is in the files.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub accept: BTreeMap<String, String>,
+}
+
+/// Access to servers, besides what their allow rules give.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct AccessSetup {
+    /// Whether a new server is closed to callers whom no allow rule names. Otherwise it is open to all callers until its
+    /// first allow rule.
+    pub closed: bool,
+    /// With `closed`: whether a new server serves administrators and the clients that they connect.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub admins: bool,
+    /// Servers that were open when `closed` was turned on. They stay open until their first allow rule.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub open_servers: Vec<String>,
+    /// Servers that serve administrators, their clients and those whom an allow rule names, whatever the default. A server
+    /// that is taken out of this list keeps its access.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub admin_servers: Vec<String>,
+    /// Servers that serve only those whom an allow rule names, whatever the default. A server that is taken out of this
+    /// list keeps its access.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub closed_servers: Vec<String>,
+}
+
+impl AccessSetup {
+    /// The part about new and open servers.
+    pub fn access_default(&self) -> AccessDefault {
+        AccessDefault {
+            closed: self.closed,
+            admins: self.admins,
+            open_servers: self.open_servers.clone(),
+        }
+    }
+
+    /// The servers that are not open, whatever the default.
+    pub fn restricted_servers(&self) -> impl Iterator<Item = &String> {
+        self.admin_servers.iter().chain(&self.closed_servers)
+    }
+
+    /// Takes a server out of all lists.
+    pub fn forget(&mut self, server: &str) {
+        for names in [
+            &mut self.open_servers,
+            &mut self.admin_servers,
+            &mut self.closed_servers,
+        ] {
+            names.retain(|name| name != server);
+        }
+    }
+}
+
+impl From<AccessDefault> for AccessSetup {
+    fn from(default: AccessDefault) -> Self {
+        Self {
+            closed: default.closed,
+            admins: default.admins,
+            open_servers: default.open_servers,
+            ..Self::default()
+        }
+    }
 }
 
 /// Former names and sources. A renamed or moved object keeps all that belongs to it.

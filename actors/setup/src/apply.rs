@@ -44,6 +44,11 @@ impl Setups {
         order: ApplyOptions,
         wanted: Setup,
     ) -> Result<PlanInput, SetupError> {
+        let listed = wanted
+            .access
+            .iter()
+            .flat_map(|access| access.restricted_servers());
+        draft.directory.listed_servers = listed.cloned().collect();
         let before = draft.export();
         let digest = digest::of_files(&order, &wanted);
         let (before, renamed) = self.rename_in(&mut draft, before, &wanted, &order)?;
@@ -86,6 +91,7 @@ impl Setups {
             .store
             .linearize(Deadline::within(WRITE_TIMEOUT))
             .await?;
+        self.parts.access.finish_removals().await?;
         let mut changes = self
             .parts
             .store
@@ -208,6 +214,10 @@ impl Setups {
             parts.guards.refresh()
         );
         plan.draft.models.refresh().await;
+        // At once, because a rule may soon name a pruned server again.
+        if let Err(error) = parts.access.finish_removals().await {
+            tracing::warn!(%error, "cannot record yet that the removal of a server is complete");
+        }
         if let Err(error) = plan.draft.registry.forget_former_descriptions().await {
             tracing::warn!(%error, "cannot delete an unneeded OpenAPI document or gRPC descriptor set");
         }

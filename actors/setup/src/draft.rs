@@ -176,7 +176,7 @@ impl SetupDraft {
         // A later server with the name of a removed one counts as new, even if the files still name its owners and callers.
         for name in names_in(pruned, "servers") {
             if let Some(access) = &mut access {
-                access.open_servers.retain(|open| open != name);
+                access.forget(name);
             }
             faults.note("servers", name, self.directory.forget_server(name));
         }

@@ -2,7 +2,7 @@
 
 use troupe_protocol::access::AccessDefault;
 use troupe_protocol::server::recipe::BUILTIN_CATALOG;
-use troupe_protocol::setup::{CatalogSetup, ExportedSetup, Setup};
+use troupe_protocol::setup::{AccessSetup, CatalogSetup, ExportedSetup, Setup};
 use troupe_runtime::Deadline;
 use troupe_runtime::try_blocking;
 use troupe_store::replicated::WRITE_TIMEOUT;
@@ -17,7 +17,8 @@ impl Setups {
             .store
             .linearize(Deadline::within(WRITE_TIMEOUT))
             .await?;
-        let draft = self.draft().await?;
+        let mut draft = self.draft().await?;
+        draft.directory.list_exceptions();
         let this = self.clone();
         try_blocking(move || {
             let mut setup = draft.export();
@@ -34,7 +35,7 @@ impl Setups {
             }
             setup
                 .access
-                .take_if(|access| *access == AccessDefault::for_admins());
+                .take_if(|access| *access == AccessSetup::from(AccessDefault::for_admins()));
             setup
                 .assistant
                 .take_if(|assistant| *assistant == Default::default());

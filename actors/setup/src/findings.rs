@@ -231,7 +231,7 @@ fn outline(parts: &SetupDependencies, views: &SourceViews) -> Result<Setup, Setu
             .unwrap_or_else(|| rule.id.to_string());
         setup.rules.insert(name, rule.definition.clone());
     }
-    setup.access = Some(views.policy.access_default().clone());
+    setup.access = Some(views.policy.access_default().clone().into());
     Ok(setup)
 }
 

@@ -5,11 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use troupe_protocol::access::{AccessDefault, KeyScope, NewAccessRule, RuleApprover, RuleCaller};
+use troupe_protocol::access::{KeyScope, NewAccessRule, RuleApprover, RuleCaller};
 use troupe_protocol::guard::GuardDefinition;
 use troupe_protocol::limits::LimitDefinition;
 use troupe_protocol::server::ServerName;
-use troupe_protocol::setup::{AssistantSetup, Expectation, GroupSetup, Setup, UserSetup};
+use troupe_protocol::setup::{AccessSetup, AssistantSetup, Expectation, GroupSetup, Setup, UserSetup};
 use troupe_protocol::virtual_server::VirtualDefinition;
 
 /// The caller of a node that requires no key.
@@ -380,14 +380,15 @@ impl HasReferences for KeyScope {
     }
 }
 
-impl HasReferences for AccessDefault {
+impl HasReferences for AccessSetup {
     fn visit(&mut self, visitor: &mut ReferenceVisitor<'_>) {
-        visitor.names(
-            "open_servers",
-            ReferenceTarget::Server,
-            ReferenceStrength::Attached,
-            &mut self.open_servers,
-        );
+        for (field, names) in [
+            ("open_servers", &mut self.open_servers),
+            ("admin_servers", &mut self.admin_servers),
+            ("closed_servers", &mut self.closed_servers),
+        ] {
+            visitor.names(field, ReferenceTarget::Server, ReferenceStrength::Attached, names);
+        }
     }
 }
 

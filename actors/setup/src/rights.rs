@@ -205,8 +205,11 @@ pub(super) fn openness(setup: &Setup) -> impl Fn(&str) -> bool {
         .flat_map(|rule| rule.servers.iter().map(String::as_str))
         .partition(|server| server.contains('*'));
     let closed = setup.access.as_ref().filter(|access| access.closed);
+    let restricted = setup.access.iter().flat_map(|access| access.restricted_servers());
+    let restricted: BTreeSet<&str> = restricted.map(String::as_str).collect();
     move |server| {
         closed.is_none_or(|access| access.open_servers.iter().any(|open| open == server))
+            && !restricted.contains(server)
             && !names.contains(server)
             && !patterns.iter().any(|pattern| matches(pattern, server))
     }

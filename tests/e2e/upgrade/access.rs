@@ -7,7 +7,7 @@ use troupe_tests::{Cluster, ClusterOptions, eventually};
 
 use super::{released, replace_program};
 
-const SERVERS: [&str; 3] = ["open", "reserved", "new"];
+const SERVERS: [&str; 4] = ["open", "reserved", "new", "leaving"];
 
 /// Waits until each key reaches exactly its servers at every node.
 async fn wait_reached(cluster: &Cluster, expected: &[(&str, &[&str])]) {
@@ -45,15 +45,19 @@ async fn a_new_server_serves_administrators_during_an_upgrade_and_stored_ones_ke
     }
     let rule = json!({ "effect": "allow", "callers": ["key:program"], "servers": ["reserved"] });
     old.post("/api/v1/access/rules", &rule).await.ok();
+    let rule = json!({ "effect": "allow", "callers": ["key:program"], "servers": ["leaving"] });
+    old.post("/api/v1/access/rules", &rule).await.ok();
 
     replace_program(&mut cluster, 0, None).await;
     cluster.nodes[0].add_url_server("new", &upstream.url).await;
     // The released node writes the default without the fields that it does not know.
     old.delete("/api/v1/servers/leaving").await.ok();
+    // It also leaves the allow rule, which the next server of that name must not inherit.
+    cluster.nodes[0].add_url_server("leaving", &upstream.url).await;
     let admin = cluster.nodes[0].key.clone();
     let expected: [(&str, &[&str]); 3] = [
-        (&admin, &["open", "new"]),
-        (client.as_str().unwrap(), &["open", "new"]),
+        (&admin, &["open", "new", "leaving"]),
+        (client.as_str().unwrap(), &["open", "new", "leaving"]),
         (program.as_str().unwrap(), &["open", "reserved"]),
     ];
     wait_reached(&cluster, &expected).await;

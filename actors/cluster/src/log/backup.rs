@@ -136,6 +136,10 @@ pub struct SparedRecords {
     pub records: HashSet<(String, String)>,
     /// Records that are replaced only in these versions. Another version ends the restore with [`LogError::Conflict`].
     pub guards: Vec<RecordGuard>,
+    /// Trees whose records all have a guard. One without a guard was added since, and stays.
+    pub guarded_trees: Vec<&'static str>,
+    /// What spared records get instead of the backup's contents. Written together, before all else.
+    pub replacements: Vec<RecordChange>,
 }
 
 impl SparedRecords {
@@ -268,7 +272,17 @@ fn find_differences(
         .collect();
     let mut restored = RestoreCounts::default();
     let mut batch = RecordBatch::default();
-    let mut bytes = 0;
+    for change in &spared.replacements {
+        restored.put += 1;
+        let guard = guards.get(&(&change.tree, &change.key));
+        batch.guards.extend(guard.copied().cloned());
+        batch.changes.push(change.clone());
+    }
+    let is_added = |record: &RecordChange| {
+        spared.guarded_trees.contains(&record.tree.as_str())
+            && !guards.contains_key(&(&record.tree, &record.key))
+    };
+    let mut bytes = batch.bytes();
     loop {
         let order = match (wanted.peek(), current.peek()) {
             (None, None) => break,
@@ -298,6 +312,7 @@ fn find_differences(
                 restored.put += 1;
                 put
             }
+            (None, Some(old)) if is_added(&old) => continue,
             (None, Some(old)) => {
                 restored.removed += 1;
                 RecordChange { record: None, ..old }

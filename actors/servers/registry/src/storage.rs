@@ -15,7 +15,7 @@ use crate::state::{RegistryChange, RegistryState};
 pub(super) use change::ChangePart;
 use troupe_runtime::Deadline;
 use troupe_store::replicated::{RecordVersion, WRITE_TIMEOUT};
-use troupe_store::{ReplicatedTree, Store, StoreError, TreeChange, TreeFeed, WriteError};
+use troupe_store::{RecordChange, ReplicatedTree, Store, StoreError, TreeChange, TreeFeed, WriteError};
 
 /// The registry's replicated trees.
 pub const TREES: &[&str] = &[TREE];
@@ -33,13 +33,27 @@ pub fn stored_servers(store: &Store) -> Result<BTreeSet<String>, StoreError> {
     let tree: ReplicatedTree<StoredRecord> = store.replicated(TREE, SCHEMA_VERSION, LIFE_CYCLE);
     let mut names = BTreeSet::new();
     for record in tree.scan_prefix(SERVER_PREFIX) {
-        if let StoredRecord::Server(head) = record?.1
-            && head.operation.transport.is_some()
-        {
-            names.insert(head.name.to_string());
-        }
+        names.extend(callable_name(&record?.1));
     }
     Ok(names)
+}
+
+fn callable_name(record: &StoredRecord) -> Option<String> {
+    match record {
+        StoredRecord::Server(head) if head.operation.transport.is_some() => Some(head.name.to_string()),
+        _ => None,
+    }
+}
+
+/// The name that a record of a backup adds to the [`stored_servers`], if any.
+///
+/// # Errors
+/// Why the record cannot be read.
+pub fn backed_up_server(change: &RecordChange) -> Result<Option<String>, String> {
+    if change.tree != TREE || !change.key.starts_with(SERVER_PREFIX) {
+        return Ok(None);
+    }
+    Ok(change.value::<StoredRecord>()?.as_ref().and_then(callable_name))
 }
 
 /// What has changed since the state was as it was given.

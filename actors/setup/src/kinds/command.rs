@@ -76,6 +76,18 @@ impl ObjectCommands<'_> {
     /// # Errors
     /// When there is no such object, or the write fails.
     pub async fn remove<K: ObjectKind>(self, name: &str) -> Result<(), ObjectError> {
+        self.remove_with::<K>(name, RecordBatch::default()).await
+    }
+
+    /// As [`Self::remove`], in one write with the changes of `batch`.
+    ///
+    /// # Errors
+    /// When the object does not exist, or the write fails.
+    pub async fn remove_with<K: ObjectKind>(
+        self,
+        name: &str,
+        mut batch: RecordBatch,
+    ) -> Result<(), ObjectError> {
         // Another node may have written it a moment ago.
         self.setups
             .parts
@@ -85,7 +97,6 @@ impl ObjectCommands<'_> {
         if !K::tree(&self.setups.parts).contains(name)? {
             return Err(not_found::<K>(name));
         }
-        let mut batch = RecordBatch::default();
         K::remove_into(&self.setups.parts, &mut batch, name);
         self.setups.objects().write_object::<K>(batch).await
     }

@@ -1,7 +1,8 @@
 //! An unchanged table gives back no right that a command has taken away.
 
 use serde_json::{Value, json};
-use troupe_tests::Node;
+use troupe_tests::upstream::HttpUpstream;
+use troupe_tests::{Node, NodeOptions};
 
 use super::run;
 
@@ -52,4 +53,43 @@ async fn a_demotion_lasts_until_a_command_or_a_change_of_the_table_ends_it() {
     assert_eq!(bob(&node).await, json!(["admin", [], false]));
     run(&node, "group join money bob").await;
     assert!(!apply(&node, &renamed).await.contains("outside the files"));
+}
+
+#[tokio::test]
+async fn a_server_that_stayed_closed_is_closed_wherever_its_export_is_applied() {
+    let upstream = HttpUpstream::start().await;
+    let node = Node::start().await;
+    let servers = ["open", "withdrawn", "ruled"];
+    for server in servers {
+        node.add_url_server(server, &upstream.url).await;
+    }
+    let older = node.cli(&["export"]).await.ok();
+    for command in [
+        "access allow role:operator withdrawn --name first",
+        "access remove first",
+        "access allow role:operator ruled",
+    ] {
+        run(&node, command).await;
+    }
+    let exported = node.cli(&["export"]).await.ok();
+    let access_at = async |node: &Node| {
+        let mut access = Vec::new();
+        for server in servers {
+            access.push(node.api.get(&format!("/api/v1/servers/{server}")).await.ok()["access"].take());
+        }
+        access
+    };
+    let expected = ["open", "admins", "closed"];
+    apply(&node, &older).await;
+    assert_eq!(access_at(&node).await, expected);
+
+    let other = NodeOptions::default().real_access_default().start().await;
+    apply(&other, &exported).await;
+    assert_eq!(access_at(&other).await, expected);
+    assert_eq!(other.cli(&["export"]).await.ok(), exported);
+
+    // The list alone is a change, which the plan shows.
+    let printed = apply(&other, "[access]\nclosed = false\nclosed_servers = ['open']").await;
+    assert!(printed.contains("closed_servers"), "{printed}");
+    assert_eq!(access_at(&other).await, ["closed", "admins", "closed"]);
 }

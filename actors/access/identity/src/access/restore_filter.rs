@@ -3,6 +3,7 @@
 
 mod demotions;
 mod rules;
+mod server_access;
 
 use std::collections::{BTreeSet, HashSet};
 
@@ -15,6 +16,7 @@ use troupe_store::replicated::RecordGuard;
 use troupe_store::{RecordBatch, RecordChange};
 
 use self::rules::RuleMatches;
+use self::server_access::RestoredAccess;
 use super::AccessError;
 use super::directory::{GROUPS_TREE, PROOFS_TREE, RULES_TREE, USERS_TREE};
 use super::state::{AccessState, KeyRecord};
@@ -34,6 +36,7 @@ pub struct RestoreFilter {
     /// The groups of the backup that still exist. They precede the users.
     lasting_groups: HashSet<String>,
     rules: RuleMatches,
+    access: RestoredAccess,
     report: KeptWithdrawals,
 }
 
@@ -62,6 +65,7 @@ impl AccessWithdrawals<'_> {
         Ok(RestoreFilter {
             trees: self.access.trees.clone(),
             rules: RuleMatches::among(present.directory().rules.values()),
+            access: RestoredAccess::default(),
             present,
             undoes_withdrawals,
             staying: by.user.into_iter().collect(),
@@ -77,11 +81,22 @@ impl AccessWithdrawals<'_> {
 }
 
 impl RestoreFilter {
+    /// The trees in which a restore leaves what is added after its [guards](AccessWithdrawals::guards), such as a deny rule.
+    pub const GUARDED_TREES: [&str; 1] = [RULES_TREE];
+
     /// A record of the backup as it is to be written, if at all.
     ///
     /// # Errors
     /// Why the record cannot be read.
     pub fn restored(&mut self, change: RecordChange) -> Result<Option<RecordChange>, String> {
+        let restored = self.without_withdrawn(change)?;
+        if let Some(change) = &restored {
+            self.access.take(change)?;
+        }
+        Ok(restored)
+    }
+
+    fn without_withdrawn(&mut self, change: RecordChange) -> Result<Option<RecordChange>, String> {
         match change.tree.as_str() {
             USERS_TREE => self.user(change).map(Some),
             _ if self.undoes_withdrawals => Ok(Some(change)),

@@ -2,6 +2,7 @@
 
 mod grants;
 mod rotated_keys;
+mod server_access;
 
 use std::collections::BTreeSet;
 use std::fs;

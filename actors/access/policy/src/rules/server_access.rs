@@ -11,6 +11,7 @@ use troupe_protocol::access::{
     ServerAccess, UserId,
 };
 use troupe_protocol::server::name::BUILTIN_SERVER;
+use troupe_protocol::setup::AccessSetup;
 use troupe_runtime::clock;
 use ulid::Ulid;
 
@@ -107,11 +108,12 @@ impl ServerDefaults {
         }
     }
 
-    /// Closes a server that is left without an allow rule. It serves administrators, unless new servers do not.
-    pub fn keep_closed(&mut self, server: &str) {
-        match self.default.of_new_servers() {
-            ServerAccess::Closed => self.set(server, ServerAccess::Closed),
-            ServerAccess::Open | ServerAccess::Admins => self.set(server, ServerAccess::Admins),
+    /// Closes a server. Without an allow rule it serves administrators, unless new servers do not.
+    fn close(&mut self, server: &str, rules: &[&AccessRule]) {
+        if has_allow_rule(rules, server) || self.default.of_new_servers() == ServerAccess::Closed {
+            self.set(server, ServerAccess::Closed);
+        } else {
+            self.set(server, ServerAccess::Admins);
         }
     }
 
@@ -161,6 +163,15 @@ impl ServerDefaults {
         self.changed_to(default, servers, rules)
     }
 
+    /// What becomes of the state of an earlier release: its servers keep their callers, and later ones serve administrators.
+    #[must_use]
+    pub fn migrated(&self, servers: &BTreeSet<String>, rules: &[&AccessRule]) -> Self {
+        if self.default.closed {
+            return self.clone();
+        }
+        self.closed(true, servers, rules)
+    }
+
     /// The state after an administrator's request.
     #[must_use]
     pub fn after(&self, new: NewAccessDefault, servers: &BTreeSet<String>, rules: &[&AccessRule]) -> Self {
@@ -168,6 +179,50 @@ impl ServerDefaults {
             self.closed(new.admins, servers, rules)
         } else {
             self.changed_to(AccessDefault::default(), servers, rules)
+        }
+    }
+
+    /// The default, and the access to those of the `shown` servers that differ from it.
+    pub fn to_setup(&self, shown: &BTreeSet<String>) -> AccessSetup {
+        AccessSetup {
+            admin_servers: self.admin_servers.intersection(shown).cloned().collect(),
+            closed_servers: self.closed_servers.intersection(shown).cloned().collect(),
+            ..self.default.clone().into()
+        }
+    }
+
+    /// The servers whose access another cluster could not tell from the default and these rules.
+    pub fn exceptions(&self, rules: &[&AccessRule]) -> BTreeSet<String> {
+        let closed = self.closed_servers.iter();
+        let closed = closed.filter(|server| self.default.closed || !has_allow_rule(rules, server));
+        closed.chain(&self.admin_servers).cloned().collect()
+    }
+
+    /// Gives the servers that a setup lists their access. The others keep theirs, so that an older file opens nothing.
+    pub fn restrict(&mut self, setup: &AccessSetup) {
+        for server in &setup.admin_servers {
+            self.set(server, ServerAccess::Admins);
+        }
+        for server in &setup.closed_servers {
+            self.set(server, ServerAccess::Closed);
+        }
+    }
+
+    /// Keeps these servers closed while the rules `before` are replaced by those `after`, one by one and in any order.
+    pub fn keep_closed_during(
+        &mut self,
+        servers: &BTreeSet<String>,
+        before: &[&AccessRule],
+        after: &[&AccessRule],
+    ) {
+        let by_id: HashMap<RuleId, &AccessRule> = before.iter().map(|rule| (rule.id, *rule)).collect();
+        for server in servers {
+            let closes_throughout = |rule: &&AccessRule| {
+                closes(rule, server) && by_id.get(&rule.id).is_some_and(|former| closes(former, server))
+            };
+            if self.access(server) == ServerAccess::Open && !after.iter().any(closes_throughout) {
+                self.close(server, after);
+            }
         }
     }
 
@@ -193,11 +248,7 @@ impl ServerDefaults {
                 if self.access(server) == ServerAccess::Open {
                     kept_closed.push(server.clone());
                 }
-                if has_allow_rule(after, server) {
-                    self.set(server, ServerAccess::Closed);
-                } else {
-                    self.keep_closed(server);
-                }
+                self.close(server, after);
             }
         }
         kept_closed

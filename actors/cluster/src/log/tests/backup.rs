@@ -106,3 +106,41 @@ async fn a_backup_made_under_load_is_of_one_position_and_can_be_restored_elsewhe
         "something was written"
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_restore_leaves_what_was_added_after_its_guards_and_writes_replacements() {
+    let world = World::of(1, unhurried()).await;
+    let node = &world.nodes[&1];
+    node.put("replaced", "backed up").await.unwrap();
+    let file = tempfile::tempfile().unwrap();
+    let backup = node
+        .log
+        .backup(file.try_clone().unwrap(), "this".to_owned(), now());
+    backup.await.unwrap();
+    node.put("before", "value").await.unwrap();
+    let mut batch = RecordBatch::default();
+    node.values().guard_all_into(&mut batch).unwrap();
+    let replacement = "replacement".to_owned();
+    node.values()
+        .put_into(&mut batch, "replaced", &replacement)
+        .unwrap();
+    node.put("during", "value").await.unwrap();
+
+    let spared = SparedRecords {
+        records: [("values".to_owned(), "replaced".to_owned())].into(),
+        guards: batch.guards,
+        guarded_trees: vec!["values"],
+        replacements: batch.changes,
+        ..SparedRecords::default()
+    };
+    let restore = || {
+        node.log
+            .restore(file.try_clone().unwrap(), spared.clone(), within(60))
+    };
+    restore().await.unwrap();
+    assert_eq!(node.get("before"), None);
+    assert_eq!(node.get("during").as_deref(), Some("value"));
+    assert_eq!(node.get("replaced"), Some(replacement));
+    let outdated = restore().await;
+    assert!(matches!(outdated, Err(LogError::Conflict(_))), "{outdated:?}");
+}

@@ -1,7 +1,5 @@
 //! Messages to the access actor about users, groups and rules, and the handle's methods for them.
 
-use std::collections::BTreeSet;
-
 use secrecy::SecretString;
 use troupe_protocol::access::{
     AccessDefault, AccessRule, Group, NewAccessDefault, NewAccessRule, NewGroup, NewUser, Principal,
@@ -87,8 +85,7 @@ pub enum DirectoryMessage {
         is_removed: bool,
         reply: DirectoryChanged<()>,
     },
-    KeepClosed {
-        servers: BTreeSet<String>,
+    FinishRemovals {
         reply: DirectoryChanged<()>,
     },
     FollowUpgrade {

@@ -3,7 +3,7 @@
 //! # Layout
 //! - [`state`]: users, groups and rules, and which changes are possible; pure
 //! - [`owner_rules`]: the rules of owners, when a name in them is removed; pure
-//! - [`server_access`]: whom servers serve without an allow rule
+//! - [`server_access`]: whom servers serve without an allow rule; [`removed_servers`]: what a later server must not inherit
 //! - [`server_lists`]: rules that leave their callers only some servers; pure
 //! - [`proofs`]: what authorization servers last stated about accounts; pure
 //! - [`accounts`]: how statements reach the actor, and the check of a key's owner
@@ -18,6 +18,7 @@ mod messages;
 mod owner_rules;
 mod proofs;
 pub(crate) mod provisioning;
+mod removed_servers;
 mod server_access;
 mod server_lists;
 mod setup;
@@ -44,7 +45,9 @@ pub use provisioning::{ProvisionRequest, ProvisionedKind, ProvisionedResource};
 pub use setup::{DirectoryDraft, StatedRights};
 pub use state::INVITATION_TTL;
 pub(super) use state::{InvitationRecord, UserDirectory};
-pub(super) use storage::{DIRECTORY_TREES, DirectoryTrees, GROUPS_TREE, PROOFS_TREE, RULES_TREE, USERS_TREE};
+pub(super) use storage::{
+    DIRECTORY_TREES, DefaultRecords, DirectoryTrees, GROUPS_TREE, PROOFS_TREE, RULES_TREE, USERS_TREE,
+};
 
 use troupe_store::RecordBatch;
 
@@ -91,7 +94,7 @@ impl AccessActor {
                 is_removed,
                 reply,
             } => reply.send(self.forget_server(&name, is_removed).await),
-            DirectoryMessage::KeepClosed { servers, reply } => reply.send(self.keep_closed(&servers).await),
+            DirectoryMessage::FinishRemovals { reply } => reply.send(self.finish_removals().await),
             DirectoryMessage::FollowUpgrade {
                 has_older_nodes,
                 reply,

@@ -1,7 +1,5 @@
 //! Stores whom each server serves without an allow rule. [`ServerDefaults`] decides.
 
-use std::collections::BTreeSet;
-
 use troupe_policy::{ServerDefaults, upgrade_rule_id};
 use troupe_protocol::access::{AccessDefault, AccessRule, NewAccessDefault, Principal, RuleEffect, RuleId};
 use troupe_runtime::clock;
@@ -13,35 +11,19 @@ use super::storage::DirectoryTrees;
 use crate::access::{AccessActor, AccessError, AccessHandle};
 
 impl UserDirectory {
-    pub(super) fn all_rules(&self) -> Vec<&AccessRule> {
+    pub(in crate::access) fn all_rules(&self) -> Vec<&AccessRule> {
         self.rules.values().collect()
-    }
-
-    /// The allow rules that name a removed server, without it; `None` for a rule that names nothing else. Patterns stay.
-    pub(super) fn allow_rules_without(&self, server: &str) -> Vec<(RuleId, Option<AccessRule>)> {
-        let mut changed = Vec::new();
-        for known in self.rules.values() {
-            let definition = &known.definition;
-            if definition.effect == RuleEffect::Allow && definition.servers.iter().any(|name| name == server)
-            {
-                let mut rule = known.clone();
-                rule.definition.servers.retain(|name| name != server);
-                rule.opens_virtual_servers.retain(|name| name != server);
-                changed.push((known.id, (!rule.definition.servers.is_empty()).then_some(rule)));
-            }
-        }
-        changed
     }
 }
 
 impl DirectoryTrees {
-    /// The state to build on. Servers of an earlier release keep their callers, and later ones serve administrators.
+    /// The state to build on.
     pub(super) fn defaults(&self, directory: &UserDirectory) -> Result<ServerDefaults, StoreError> {
         let stored = &directory.default;
-        if directory.is_default_migrated || stored.default.closed {
+        if directory.is_default_migrated {
             return Ok(stored.clone());
         }
-        Ok(stored.closed(true, &self.stored_servers()?, &directory.all_rules()))
+        Ok(stored.migrated(&self.stored_servers()?, &directory.all_rules()))
     }
 
     /// Stores the state as `change` leaves it, if it differs from the stored one.
@@ -97,54 +79,15 @@ impl AccessActor {
         .await
     }
 
-    pub(super) async fn forget_server(&mut self, name: &str, is_removed: bool) -> Result<(), AccessError> {
-        self.change(|access, batch| {
-            let directory = access.state.directory();
-            let trees = &access.trees.directory;
-            trees.change_defaults(batch, directory, |defaults| defaults.forget(name))?;
-            for group in directory.without_server(name) {
-                trees.put_group(batch, &group)?;
-            }
-            for rule in directory.server_lists_without(name) {
-                trees.put_rule(batch, &rule)?;
-            }
-            // The rules that a new server finds were written for it in advance.
-            if is_removed {
-                for (id, rule) in directory.allow_rules_without(name) {
-                    match rule {
-                        Some(rule) => trees.put_rule(batch, &rule)?,
-                        None => trees.remove_rule(batch, id),
-                    }
-                }
-            }
-            Ok(())
-        })
-        .await
-    }
-
-    pub(super) async fn keep_closed(&mut self, closed: &BTreeSet<String>) -> Result<(), AccessError> {
-        self.trees.linearize_for_write().await?;
-        self.change(|access, batch| {
-            let directory = access.state.directory();
-            let trees = &access.trees.directory;
-            let servers = trees.stored_servers()?;
-            let rules = directory.all_rules();
-            trees.change_defaults(batch, directory, |defaults| {
-                for server in closed.intersection(&servers) {
-                    if defaults.is_open(server, &rules) {
-                        defaults.keep_closed(server);
-                    }
-                }
-            })?;
-            Ok(())
-        })
-        .await
-    }
-
     pub(super) async fn follow_upgrade(&mut self, has_older_nodes: bool) -> Result<(), AccessError> {
         self.catch_up().await?;
         if !self.state.directory().is_default_migrated {
-            self.keep_closed(&BTreeSet::new()).await?;
+            self.trees.linearize_for_write().await?;
+            self.change(|access, batch| {
+                let directory = access.state.directory();
+                Ok(access.trees.directory.change_defaults(batch, directory, |_| {})?)
+            })
+            .await?;
         }
         self.change(|access, batch| {
             let trees = &access.trees.directory;
@@ -177,26 +120,6 @@ impl AccessActor {
 }
 
 impl AccessHandle {
-    /// The servers that are not open to every user.
-    ///
-    /// # Errors
-    /// When the store cannot read.
-    pub fn closed_servers(&self) -> Result<BTreeSet<String>, AccessError> {
-        let mut servers = self.trees.directory.stored_servers()?;
-        let policy = self.policy().load();
-        servers.retain(|server| policy.analysis().is_closed(server));
-        Ok(servers)
-    }
-
-    /// Closes those of these servers that a restore has opened.
-    ///
-    /// # Errors
-    /// When the store fails.
-    pub async fn keep_closed(&self, servers: BTreeSet<String>) -> Result<(), AccessError> {
-        self.change_directory(|reply| DirectoryMessage::KeepClosed { servers, reply })
-            .await
-    }
-
     /// Migrates the default of an earlier release, and keeps the rule that admits administrators at older nodes.
     ///
     /// # Errors

@@ -6,8 +6,9 @@ use troupe_policy::ServerDefaults;
 use troupe_protocol::access::{
     AccessDefault, AccessRule, Group, RuleApprover, RuleCaller, RuleId, User, UserId,
 };
+use troupe_registry::SoftDeletedTree;
 use troupe_store::life_cycle::{Audit, AuditedKind, LifeCycle, PersonalData, Restore};
-use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError};
+use troupe_store::{RecordBatch, RecordChange, ReplicatedTree, Store, StoreError};
 
 use super::proofs::{ProofRecord, StatementRecords};
 use super::provisioning::ProvisionedTrees;
@@ -95,6 +96,43 @@ const BARRED_LIFE_CYCLE: LifeCycle = LifeCycle::new(
     }]),
 );
 
+/// The two records of the default, in the store or in a backup.
+#[derive(Default)]
+pub(in crate::access) struct DefaultRecords {
+    shared: Option<ServerDefaults>,
+    copy: Option<ServerDefaults>,
+}
+
+impl DefaultRecords {
+    /// By tree and key.
+    pub fn places() -> [(String, String); 2] {
+        [DEFAULT_KEY, COPY_KEY].map(|key| (DEFAULT_TREE.to_owned(), key.to_owned()))
+    }
+
+    /// Ignores other records.
+    pub fn take(&mut self, change: &RecordChange) -> Result<(), String> {
+        match (change.tree.as_str(), change.key.as_str()) {
+            (DEFAULT_TREE, DEFAULT_KEY) => self.shared = change.value()?,
+            (DEFAULT_TREE, COPY_KEY) => self.copy = change.value()?,
+            _ => {}
+        }
+        Ok(())
+    }
+
+    pub fn is_migrated(&self) -> bool {
+        self.copy.is_some()
+    }
+
+    pub fn merged(&self) -> ServerDefaults {
+        let copy = self.copy.clone().unwrap_or_default();
+        let default = AccessDefault {
+            admins: copy.default.admins,
+            ..self.shared.as_ref().unwrap_or(&copy).default.clone()
+        };
+        copy.with_default(default)
+    }
+}
+
 #[derive(Clone)]
 pub(in crate::access) struct DirectoryTrees {
     rules: ReplicatedTree<AccessRule>,
@@ -107,6 +145,7 @@ pub(in crate::access) struct DirectoryTrees {
     proofs: ReplicatedTree<ProofRecord>,
     barred: ReplicatedTree<UserId>,
     pub provisioned: ProvisionedTrees,
+    pub soft_deleted: SoftDeletedTree,
 }
 
 impl DirectoryTrees {
@@ -122,6 +161,7 @@ impl DirectoryTrees {
             proofs: store.replicated(PROOFS_TREE, SCHEMA, PROOFS_LIFE_CYCLE),
             barred: store.replicated(BARRED_TREE, SCHEMA, BARRED_LIFE_CYCLE),
             provisioned: ProvisionedTrees::open(store),
+            soft_deleted: SoftDeletedTree::new(store),
         }
     }
 
@@ -179,15 +219,12 @@ impl DirectoryTrees {
                 (None, None) => {}
             },
             DEFAULT_TREE => {
-                let copy = self.default.get(COPY_KEY)?;
-                directory.is_default_migrated = copy.is_some();
-                let copy = copy.unwrap_or_default();
-                let shared = self.default.get(DEFAULT_KEY)?;
-                let default = AccessDefault {
-                    admins: copy.default.admins,
-                    ..shared.map_or_else(|| copy.default.clone(), |shared| shared.default)
+                let records = DefaultRecords {
+                    copy: self.default.get(COPY_KEY)?,
+                    shared: self.default.get(DEFAULT_KEY)?,
                 };
-                directory.default = copy.with_default(default);
+                directory.is_default_migrated = records.is_migrated();
+                directory.default = records.merged();
             }
             PROOFS_TREE => match (self.proofs.get(key)?, key.parse()) {
                 (Some(proof), _) => drop(directory.proofs.insert(proof.account, proof)),
@@ -297,6 +334,7 @@ impl DirectoryTrees {
     pub fn guard_withdrawals(&self, batch: &mut RecordBatch) -> Result<(), StoreError> {
         self.users.guard_all_into(batch)?;
         self.rules.guard_all_into(batch)?;
+        self.guard_default(batch)?;
         for user in self.all_users() {
             for account in user?.account_ids() {
                 if !self.is_barred(account)? {
@@ -361,11 +399,16 @@ impl DirectoryTrees {
 
     /// Replaces the default, unless another node does so at the same time.
     pub fn put_default(&self, batch: &mut RecordBatch, default: &ServerDefaults) -> Result<(), StoreError> {
+        self.guard_default(batch)?;
+        self.default.put_into(batch, DEFAULT_KEY, default)?;
+        self.default.put_into(batch, COPY_KEY, default)
+    }
+
+    fn guard_default(&self, batch: &mut RecordBatch) -> Result<(), StoreError> {
         for key in [DEFAULT_KEY, COPY_KEY] {
             let known = self.default.get_versioned(key)?;
             self.default
                 .guard_into(batch, key, known.map(|known| known.version));
-            self.default.put_into(batch, key, default)?;
         }
         Ok(())
     }
@@ -374,6 +417,11 @@ impl DirectoryTrees {
     pub fn put_first_default(&self, batch: &mut RecordBatch) -> Result<(), StoreError> {
         self.default
             .put_into(batch, COPY_KEY, &AccessDefault::for_admins().into())
+    }
+
+    #[cfg(test)]
+    pub fn store(&self) -> &Store {
+        &self.store
     }
 
     pub fn stored_servers(&self) -> Result<BTreeSet<String>, StoreError> {

@@ -182,6 +182,7 @@ async fn install_entry(
     ApiQuery(query): ApiQuery<CatalogEntryQuery>,
     OptionalJson(request): OptionalJson<Install>,
 ) -> ApiResult<(StatusCode, Extension<ChangeWarnings>, Json<ServerDetail>)> {
+    state.access.finish_removals().await?;
     let mut audited = state.auditing(&caller, "server.install", &entry);
     let installed = Box::pin(
         state

@@ -12,6 +12,7 @@ use troupe_protocol::{
 use troupe_registry::{VirtualServer, VirtualServerError};
 use troupe_setup::kinds::{ObjectError, VirtualServers};
 use troupe_setup::{ApplyPlan, SetupError};
+use troupe_store::RecordBatch;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::state::ApiState;
@@ -83,6 +84,7 @@ async fn put_virtual_server(
     ApiJson(KnownFields(definition)): ApiJson<KnownFields<VirtualDefinition>>,
 ) -> ApiResult<Json<VirtualDetail>> {
     let name = ServerName::new(&name)?;
+    state.access.finish_removals().await?;
     let audited = state.auditing(&caller, "virtual.put", name.as_str());
     let put = set_usable(&state, name.as_str(), &definition, &caller.principal.name).await;
     audited.ended(&put);
@@ -144,17 +146,19 @@ async fn remove_virtual_server(
     ApiPath(name): ApiPath<String>,
 ) -> ApiResult<StatusCode> {
     let name = ServerName::new(&name)?;
+    // A server of the same name keeps its rules, and its place in the lists of the only servers.
+    let of_access = match state.registry.view().entry(name.as_str()) {
+        Some(_) => RecordBatch::default(),
+        None => state.access.changes_for_removal(name.as_str())?,
+    };
     let audited = state.auditing(&caller, "virtual.remove", name.as_str());
     let removed = state
         .setups
         .objects()
-        .remove::<VirtualServers>(name.as_str())
+        .remove_with::<VirtualServers>(name.as_str(), of_access)
         .await;
     audited.ended(&removed);
     removed?;
-    // A server of the same name keeps its place in the lists of the only servers.
-    if state.registry.view().entry(name.as_str()).is_none() {
-        state.access.forget_removed_server(name.as_str()).await?;
-    }
+    state.access.refresh().await;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -42,6 +42,8 @@ pub struct DirectoryDraft {
     /// The servers that existed before the draft, by their present names.
     former_servers: BTreeSet<String>,
     pub batch: RecordBatch,
+    /// The servers that an export lists if they differ from the default. A plan compares only those that its files list.
+    pub listed_servers: BTreeSet<String>,
     /// The rights of each user as its file last had them. The caller sets them, and stores them afterwards.
     pub rights_in_files: BTreeMap<String, StatedRights>,
     /// Where the result differs from what the setup says or suggests.
@@ -80,15 +82,23 @@ impl DirectoryDraft {
             stored_default,
             former_servers: access.trees.directory.stored_servers()?,
             batch: RecordBatch::default(),
+            listed_servers: BTreeSet::new(),
             rights_in_files: BTreeMap::new(),
             notes: Vec::new(),
         })
     }
 
+    /// Lets an export list each server that would get other callers in another cluster.
+    pub fn list_exceptions(&mut self) {
+        let directory = self.state.directory();
+        let exceptions = directory.default.exceptions(&directory.all_rules());
+        self.listed_servers = &exceptions & &self.former_servers;
+    }
+
     /// Sets `access`, `groups`, `users` and `rules`.
     pub fn export_into(&self, setup: &mut Setup) {
         let directory = self.state.directory();
-        setup.access = Some(directory.default.default.clone());
+        setup.access = Some(directory.default.to_setup(&self.listed_servers));
         let groups = directory.groups.values();
         setup.groups = groups
             .map(|group| {

@@ -94,7 +94,7 @@ impl DirectoryDraft {
         }
         if let Some(access) = &export.access {
             let defaults = &mut self.state.directory_mut().default;
-            *defaults = defaults.clone().with_default(access.clone());
+            *defaults = defaults.clone().with_default(access.access_default());
         }
         Ok(())
     }

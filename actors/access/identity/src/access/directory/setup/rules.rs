@@ -1,6 +1,7 @@
 //! The changes of access rules, and of the default for new servers, in a draft.
 
-use troupe_protocol::access::{AccessDefault, AccessRule, NewAccessRule, RuleCaller};
+use troupe_protocol::access::{AccessRule, NewAccessRule, RuleCaller};
+use troupe_protocol::setup::AccessSetup;
 use troupe_runtime::clock;
 
 use super::DirectoryDraft;
@@ -12,7 +13,7 @@ impl DirectoryDraft {
     /// step of a draft.
     pub fn put_default(
         &mut self,
-        new: Option<&AccessDefault>,
+        new: Option<&AccessSetup>,
         former: &[AccessRule],
     ) -> Result<(), AccessError> {
         let directory = self.state.directory();
@@ -29,7 +30,8 @@ impl DirectoryDraft {
                      allow rule for `everyone`"
                 )));
             }
-            defaults = defaults.changed_to(new.clone(), &self.former_servers, &after);
+            defaults = defaults.changed_to(new.access_default(), &self.former_servers, &after);
+            defaults.restrict(new);
         }
         if self.stored_default.as_ref() != Some(&defaults) {
             self.trees.directory.put_default(&mut self.batch, &defaults)?;

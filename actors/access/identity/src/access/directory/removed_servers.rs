@@ -1,0 +1,144 @@
+//! Takes a removed server out of the rules, the groups and the default, so that a later server of its name inherits nothing.
+//!
+//! That is a second write. The registry's record of the removal says whether it was made, so any node can make up for it.
+
+use troupe_protocol::access::{AccessRule, RuleEffect, RuleId};
+use troupe_protocol::time::Timestamp;
+use troupe_runtime::acting;
+use troupe_store::{RecordBatch, StoreError};
+
+use super::DirectoryMessage;
+use super::state::UserDirectory;
+use super::storage::DirectoryTrees;
+use crate::access::{AccessActor, AccessError, AccessHandle};
+
+impl UserDirectory {
+    /// The allow rules that name a removed server, without it; `None` for a rule that names nothing else. Patterns stay.
+    pub(super) fn allow_rules_without(&self, server: &str) -> Vec<(RuleId, Option<AccessRule>)> {
+        let mut changed = Vec::new();
+        for known in self.rules.values() {
+            let definition = &known.definition;
+            if definition.effect == RuleEffect::Allow && definition.servers.iter().any(|name| name == server)
+            {
+                let mut rule = known.clone();
+                rule.definition.servers.retain(|name| name != server);
+                rule.opens_virtual_servers.retain(|name| name != server);
+                changed.push((known.id, (!rule.definition.servers.is_empty()).then_some(rule)));
+            }
+        }
+        changed
+    }
+}
+
+impl DirectoryTrees {
+    /// Leaves the allow rules.
+    fn forget_server(
+        &self,
+        batch: &mut RecordBatch,
+        directory: &UserDirectory,
+        name: &str,
+    ) -> Result<(), StoreError> {
+        self.change_defaults(batch, directory, |defaults| defaults.forget(name))?;
+        for group in directory.without_server(name) {
+            self.put_group(batch, &group)?;
+        }
+        for rule in directory.server_lists_without(name) {
+            self.put_rule(batch, &rule)?;
+        }
+        Ok(())
+    }
+
+    /// Rules that were created after `removed_at` are meant for the next server.
+    fn remove_from_allow_rules(
+        &self,
+        batch: &mut RecordBatch,
+        directory: &UserDirectory,
+        name: &str,
+        removed_at: Option<Timestamp>,
+    ) -> Result<(), StoreError> {
+        let is_of_another = |rule: &AccessRule| removed_at.is_some_and(|at| rule.created_at > at);
+        for (id, rule) in directory.allow_rules_without(name) {
+            match rule {
+                _ if directory.rules.get(&id).is_some_and(is_of_another) => {}
+                Some(rule) => self.put_rule(batch, &rule)?,
+                None => self.remove_rule(batch, id),
+            }
+        }
+        Ok(())
+    }
+}
+
+impl AccessActor {
+    pub(super) async fn forget_server(&mut self, name: &str, is_removed: bool) -> Result<(), AccessError> {
+        self.change(|access, batch| {
+            let directory = access.state.directory();
+            let trees = &access.trees.directory;
+            trees.forget_server(batch, directory, name)?;
+            // The rules that a new server finds were written for it in advance.
+            if is_removed {
+                trees.remove_from_allow_rules(batch, directory, name, None)?;
+                let removals = trees.soft_deleted.unfinished_removals()?;
+                for removal in removals.iter().filter(|removal| removal.name == name) {
+                    trees.soft_deleted.finish_removal(batch, removal)?;
+                }
+            }
+            Ok(())
+        })
+        .await
+    }
+
+    pub(in crate::access) async fn finish_removals(&mut self) -> Result<(), AccessError> {
+        // A batch for each, because two servers may share a rule.
+        for _ in self.trees.directory.soft_deleted.unfinished_removals()? {
+            self.change(|access, batch| {
+                let directory = access.state.directory();
+                let trees = &access.trees.directory;
+                let Some(removal) = trees.soft_deleted.unfinished_removals()?.pop() else {
+                    return Ok(());
+                };
+                // A server that a restore or release 0.6 has brought back keeps its callers.
+                if !trees.stored_servers()?.contains(&removal.name) {
+                    trees.forget_server(batch, directory, &removal.name)?;
+                    trees.remove_from_allow_rules(batch, directory, &removal.name, Some(removal.at))?;
+                }
+                Ok(trees.soft_deleted.finish_removal(batch, &removal)?)
+            })
+            .await?;
+        }
+        Ok(())
+    }
+}
+
+impl AccessHandle {
+    /// What has to be written together with the removal of a virtual server.
+    ///
+    /// # Errors
+    /// When the store cannot read.
+    pub fn changes_for_removal(&self, name: &str) -> Result<RecordBatch, AccessError> {
+        let trees = &self.trees.directory;
+        let directory = trees.read()?;
+        let mut batch = RecordBatch::default();
+        trees.forget_server(&mut batch, &directory, name)?;
+        trees.remove_from_allow_rules(&mut batch, &directory, name, None)?;
+        Ok(batch)
+    }
+
+    /// Removes what is left of servers whose removal was interrupted, or made by release 0.6. Precedes each way of adding a server.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn finish_removals(&self) -> Result<(), AccessError> {
+        if self
+            .trees
+            .directory
+            .soft_deleted
+            .unfinished_removals()?
+            .is_empty()
+        {
+            return Ok(());
+        }
+        // For the audit log: the caller has not removed these servers.
+        let finishing = self.change_directory(|reply| DirectoryMessage::FinishRemovals { reply });
+        acting::within(None, finishing).await
+    }
+}
