@@ -85,6 +85,27 @@ async fn another_folder_changes_nothing_unless_it_is_confirmed_or_equal() {
 }
 
 #[tokio::test]
+async fn a_reader_is_refused_before_any_confirmation() {
+    let node = Node::start().await;
+    let run = async |line: &str| node.cli(&line.split(' ').collect::<Vec<_>>()).await;
+    let [staff, other] = ["staff", "other"].map(|name| node.scratch().join(name));
+    write(&staff, "contract.txt", notice("four"));
+    write(&other, "contract.txt", notice("six"));
+    sync(&node, &staff, &[]).await.ok();
+    run("document collection depot --share").await.ok();
+    run("user add bob").await.ok();
+    let key = run("key add laptop --user bob").await.ok();
+    for options in [&[][..], &["--dry-run"], &["--watch"], &["--yes"]] {
+        let refused = sync(&node, &other, &[&["--key", key.trim()], options].concat()).await;
+        assert!(
+            refused.code == Some(4) && !refused.stderr.contains("--yes"),
+            "{refused:?}"
+        );
+    }
+    assert_only_answer(&node.api, "four").await;
+}
+
+#[tokio::test]
 async fn a_first_sync_does_not_displace_what_was_added() {
     let node = Node::start().await;
     let [staff, other] = ["staff", "other"].map(|name| node.scratch().join(name));

@@ -52,7 +52,7 @@ async fn a_library_says_what_is_out_of_date() {
     unreadable_files_spoil_nothing(&node, &folder).await;
     deleted_files_are_marked(&node, &folder).await;
     a_missing_folder_warns_until_it_is_dismissed(&node, &folder).await;
-    a_wrong_folder_warns_and_does_not_become_the_source(&node, &folder).await;
+    a_wrong_folder_leaves_no_trace(&node, &folder).await;
     the_earlier_version_outlasts_a_damaged_save(&node, &folder).await;
     a_renamed_damaged_file_keeps_its_versions(&node, &folder).await;
     removed_text_does_not_answer_again(&node, &folder).await;
@@ -154,37 +154,22 @@ async fn a_missing_folder_warns_until_it_is_dismissed(node: &Node, folder: &Path
     fs::rename(&away, folder).unwrap();
 }
 
-async fn a_wrong_folder_warns_and_does_not_become_the_source(node: &Node, folder: &Path) {
+async fn a_wrong_folder_leaves_no_trace(node: &Node, folder: &Path) {
     let other = node.scratch().join("other");
     write(&other, "letter.txt", "We thank you for your order.");
     for wrong in [other, node.scratch().join("mistyped")] {
         sync(node, folder, &[]).await;
         assert_eq!(warning(node).await, None);
         let before = ids(node).await;
-        for _ in 0..2 {
-            assert_eq!(sync(node, &wrong, &[]).await.code, Some(1));
-            assert!(warning(node).await.is_some());
-            let report = sync_state(node).await["report"].take();
-            assert_eq!(report["source"], json!(folder));
-            let error = report["error"].as_str().unwrap();
-            assert!(
-                error.contains(wrong.to_str().unwrap()) && !error.contains("--yes"),
-                "{error}"
-            );
+        let report = sync_state(node).await["report"].take();
+        assert_eq!(report["source"], json!(folder));
+        for options in [&[][..], &["--watch"]] {
+            assert_eq!(sync(node, &wrong, options).await.code, Some(1));
+            assert_eq!(warning(node).await, None);
+            assert_eq!(sync_state(node).await["report"], report);
             assert_eq!(ids(node).await, before);
         }
     }
-
-    // The same mistake says nothing about a collection that a watching sync keeps up to date.
-    let mut report = sync_state(node).await["report"].take();
-    report["is_watching"] = true.into();
-    report["error"].take();
-    node.api.put("/api/v1/collections/depot/sync", &report).await.ok();
-    assert_eq!(
-        sync(node, &node.scratch().join("mistyped"), &[]).await.code,
-        Some(1)
-    );
-    assert_eq!(warning(node).await, None);
 }
 
 async fn the_earlier_version_outlasts_a_damaged_save(node: &Node, folder: &Path) {

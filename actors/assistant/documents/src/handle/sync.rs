@@ -97,6 +97,18 @@ impl FolderSyncs<'_> {
         })
     }
 
+    /// Checks that the principal's reports would be taken. Reads local state.
+    ///
+    /// # Errors
+    /// When the principal may not write to the collection, or the store cannot be read.
+    pub fn check_writer(self, name: &CollectionName, principal: &Principal) -> Result<(), DocumentError> {
+        if name.is_personal() {
+            return Ok(());
+        }
+        let known = self.documents.shared.tools.trees.collection(name)?;
+        self.admit_report(name, known, principal).map(drop)
+    }
+
     /// Stores the report of a sync, and marks the documents that it names. It creates a new collection, so that what is left out is
     /// known before the first upload. The personal collection takes only the marks and the folder.
     ///

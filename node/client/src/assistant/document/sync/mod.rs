@@ -83,7 +83,6 @@ pub(super) async fn run(client: &Client, args: &SyncArgs, output: Output) -> Res
         stored_exclude: Vec::new(),
         folder: None,
         is_source: false,
-        last_report: None,
         is_first: true,
     };
     let mut memory = SyncMemory::default();
@@ -121,8 +120,6 @@ struct FolderMirror<'a> {
     folder: Option<LocalFolder>,
     /// Whether the collection names this folder as its source.
     is_source: bool,
-    /// The collection's last report, as this sync found it.
-    last_report: Option<SyncReport>,
     is_first: bool,
 }
 
@@ -195,13 +192,14 @@ impl FolderMirror<'_> {
     }
 
     async fn sync(&mut self, memory: &mut SyncMemory) -> Result<SyncOutcome, CliError> {
+        // A reader is refused here, before any advice that only a writer can follow.
+        let query = [("write", true.to_string())];
         let target = self
             .client
-            .get(&["collections", &self.args.collection, "sync"], &[])
+            .get(&["collections", &self.args.collection, "sync"], &query)
             .await?;
         let target: SyncTarget =
             serde_json::from_value(target).map_err(|error| CliError::unknown_format(&error))?;
-        self.last_report.clone_from(&target.report);
         self.is_source = target
             .report
             .as_ref()
@@ -284,25 +282,15 @@ impl FolderMirror<'_> {
         }
     }
 
+    /// The failure of another folder's sync says nothing about the collection, which still follows its own.
     async fn report_error(&self, error: &CliError) {
-        let report = match &self.last_report {
-            _ if self.args.dry_run => return,
-            _ if self.is_source => SyncReport {
-                error: Some(error.to_string()),
-                exclude: self.stored_exclude.clone(),
-                ..self.report.clone()
-            },
-            // A mistyped folder must not become the source, whose files the next sync would add without a confirmation.
-            Some(last) if !last.is_watching => SyncReport {
-                error: Some(format!(
-                    "it was started for a different folder, {}, and has changed nothing",
-                    self.report.source
-                )),
-                is_unfinished: false,
-                ..last.clone()
-            },
-            // A watching sync reports for itself, and the node notices when it stops.
-            _ => return,
+        if self.args.dry_run || !self.is_source {
+            return;
+        }
+        let report = SyncReport {
+            error: Some(error.to_string()),
+            exclude: self.stored_exclude.clone(),
+            ..self.report.clone()
         };
         // The person sees the error itself, and the node notices missing reports.
         let _ = self.send(&report).await;

@@ -4,6 +4,7 @@ use crate::owners;
 use crate::state::ApiState;
 use axum::{Json, extract::State};
 use http::StatusCode;
+use serde::Deserialize;
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_protocol::document::{PictureModels, SyncReport, SyncTarget};
 use troupe_protocol::routing::ModelState;
@@ -11,6 +12,7 @@ use troupe_protocol::{
     document::{Collection, CollectionList, CollectionName, CollectionPatch, RemoveCollectionQuery},
     error::Code,
 };
+use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 pub fn routes() -> OpenApiRouter<ApiState> {
@@ -83,18 +85,28 @@ async fn remove_collection(
     Ok(StatusCode::NO_CONTENT)
 }
 
+/// The purpose of the request.
+#[derive(Debug, Default, Deserialize, IntoParams)]
+#[serde(default, deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+struct SyncTargetQuery {
+    /// Fail if the caller cannot sync this collection. Default: false.
+    write: bool,
+}
+
 /// Returns what a sync must know before it reads files: the limits, and the last report.
 #[utoipa::path(
     get,
     path = "/api/v1/collections/{name}/sync",
     tag = "documents",
-    params(("name" = CollectionName, Path)),
+    params(("name" = CollectionName, Path), SyncTargetQuery),
     responses((status = 200, body = SyncTarget))
 )]
 async fn show_sync_target(
     State(state): State<ApiState>,
     caller: Caller,
     ApiPath(name): ApiPath<String>,
+    ApiQuery(query): ApiQuery<SyncTargetQuery>,
 ) -> ApiResult<Json<SyncTarget>> {
     let file_bytes_max = state.config.documents.file_bytes_max.count() as u64;
     let name = collection(&name)?;
@@ -103,6 +115,9 @@ async fn show_sync_target(
         .syncs()
         .target(&name, file_bytes_max, picture_models(&state), &caller.principal)
         .await?;
+    if query.write {
+        state.documents.syncs().check_writer(&name, &caller.principal)?;
+    }
     Ok(Json(target))
 }
 
