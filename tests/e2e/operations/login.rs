@@ -41,14 +41,42 @@ async fn commands_use_the_login_until_the_logout() {
 }
 
 #[tokio::test]
+async fn a_client_gets_neither_an_administrators_key_nor_an_unchecked_one() {
+    let mut node = Node::start().await;
+    let home = tempfile::tempdir().unwrap();
+    let url = format!("http://{}", node.listen);
+    let refusal = async |options: &str, code: i32| {
+        let printed = run(home.path(), format!("client add cursor {options}").trim()).await;
+        assert_eq!(printed.status.code(), Some(code), "{printed:?}");
+        assert!(!home.path().join(".cursor/mcp.json").exists());
+        String::from_utf8(printed.stderr).unwrap()
+    };
+    let second = node.cli(&["key", "add", "second", "--role", "admin"]).await.ok();
+    let with_key = format!("--key {}", second.trim());
+    let data = node.data().display().to_string();
+    for place in [format!("--node {url}"), format!("--data {data}")] {
+        let said = refusal(&format!("{place} {with_key}"), 2).await;
+        assert!(said.contains("--mine") && !said.contains("logout"), "{said}");
+    }
+    let login = run(home.path(), &format!("login {url} --key {}", node.key)).await;
+    assert!(login.status.success(), "{login:?}");
+    for options in ["", with_key.as_str()] {
+        assert!(refusal(options, 2).await.contains("`troupe logout`"));
+    }
+    node.kill().await;
+    refusal(&with_key, 3).await;
+}
+
+#[tokio::test]
 async fn an_address_that_declares_plain_http_works_for_commands_and_clients() {
     let node = Node::start().await;
     let home = tempfile::tempdir().unwrap();
     let url = format!("http+insecure://{}", node.listen);
+    let key = node.cli(&["key", "add", "cursor", "--mine"]).await.ok();
     for line in [
         format!("login {url} --key {}", node.key),
         "user add ada".to_owned(),
-        format!("client add cursor --key {}", node.key),
+        format!("client add cursor --key {}", key.trim()),
     ] {
         let printed = run(home.path(), &line).await;
         assert!(printed.status.success(), "{printed:?}");

@@ -2,11 +2,12 @@
 //!
 //! # Layout
 //! - here: `add` and `remove`; `list`: which clients are connected; `catalogue`: clients, their files and formats
-//! - `command`: what a client starts; `entry`: how this looks in a file
+//! - `checks`: which keys and servers an entry may get; `command`: what a client starts; `entry`: how this looks in a file
 //! - `installed`: whether a client seems to be installed; `startup_wait`: how long Codex waits for tools
 //! - `document`: edits one entry of a file; `json` and `toml` do so for each syntax
 
 mod catalogue;
+mod checks;
 mod command;
 mod document;
 mod entry;
@@ -27,7 +28,7 @@ use std::{
 use clap::{Args, Subcommand};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use troupe_protocol::{access::KeyId, error::Code};
+use troupe_protocol::access::KeyId;
 
 use self::{
     catalogue::{ClientProfile, McpClient, UserFolders},
@@ -52,9 +53,9 @@ pub enum ClientCommand {
     ///
     /// The key has the role user and the name of the client, and shares your documents and personal accounts. It is stored in
     /// the data folder; the entry contains only its ID. After you revoke or rotate the key, run this command again. With --key,
-    /// the file contains the key itself. After `troupe login`, --key is required.
+    /// the file contains the key itself, which must not be an administrator's. After `troupe login`, --key is required.
     ///
-    /// The node must be running, because it creates the key. An existing entry keeps its key, or gets one if it has none.
+    /// The node must be running, because it creates or checks the key. An existing entry keeps its key, or gets one if it has none.
     Add(AddArgs),
     /// Disconnect a client: remove Troupe from the client's configuration file, and revoke the client's own API key.
     Remove(RemoveArgs),
@@ -123,17 +124,25 @@ pub async fn run(target: &Target, command: ClientCommand, output: Output) -> Res
     match command {
         ClientCommand::Add(args) => {
             let logged_in = crate::login::with_saved(target, output)?;
-            // An agent must not get the key with which a person administers the cluster.
+            let is_logged_in = logged_in.node != target.node;
             if logged_in.key != target.key {
-                return Err(CliError::Usage(
-                    "a client does not get the key of `troupe login`; create one with `troupe key add NAME`, and pass it with --key".to_owned(),
-                ));
+                return Err(checks::refuse_key("the key of `troupe login`", is_logged_in));
             }
             let target = &logged_in;
-            if args.server.is_some() || target.key.is_some() {
-                check(target, args.server.as_deref(), output).await?;
+            let command = command::connect_command(target, args.server.as_deref())?;
+            if command.key.is_some() {
+                if args.edit.project {
+                    return Err(CliError::Usage(format!(
+                        "the configuration file of a project is shared and must not contain an API key; set {KEY_VARIABLE} in \
+                         the environment of the client instead of --key"
+                    )));
+                }
+                checks::check_key(target, is_logged_in).await?;
             }
-            let code = add(target, &args, output).await?;
+            if let Some(server) = &args.server {
+                checks::check_server(target, server, output).await?;
+            }
+            let code = add(target, &args, command, output).await?;
             if args.server.is_none()
                 && let Ok(client) = Client::find(target)
             {
@@ -146,43 +155,16 @@ pub async fn run(target: &Target, command: ClientCommand, output: Output) -> Res
     }
 }
 
-/// Checks that the node accepts the key and has the server. Without a running node or a key, nothing is checked.
-async fn check(target: &Target, server: Option<&str>, output: Output) -> Result<(), CliError> {
-    let checked = async {
-        let client = Client::find(target)?;
-        match server {
-            Some(name) => client.get(&["servers", name], &[]).await,
-            None => client.get(&["me"], &[]).await,
-        }
-    };
-    match checked.await {
-        Ok(_) => Ok(()),
-        Err(CliError::NoNode(reason) | CliError::NoKey(reason)) => {
-            output.note(&format!("note: --server and --key were not checked ({reason})"));
-            Ok(())
-        }
-        Err(error) => {
-            let name = server.unwrap_or_default();
-            Err(error.with_detail(
-                Code::ServerNotFound,
-                format!("server {name} is not registered; `troupe server list` shows the names"),
-            ))
-        }
-    }
-}
-
-async fn add(target: &Target, args: &AddArgs, output: Output) -> Result<ExitCode, CliError> {
+async fn add(
+    target: &Target,
+    args: &AddArgs,
+    mut command: ConnectCommand,
+    output: Output,
+) -> Result<ExitCode, CliError> {
     let profile = args.client.profile();
     let name = entry_name(args)?;
-    let mut command = command::connect_command(target, args.server.as_deref())?;
     if args.client.has_legacy_urls() {
         command.arguments.push(LEGACY_URLS_FLAG.to_owned());
-    }
-    if command.key.is_some() && args.edit.project {
-        return Err(CliError::Usage(format!(
-            "the configuration file of a project is shared and must not contain an API key; set {KEY_VARIABLE} in the \
-             environment of the client instead of --key"
-        )));
     }
     let mut file = ConfigFile::open(args.client, &args.edit)?;
     let path = [profile.servers, name.as_str()];
