@@ -109,6 +109,49 @@ async fn a_failed_command_or_url_goes_back_with_its_secrets_on_each_node() {
 }
 
 #[tokio::test]
+async fn an_imported_command_or_url_that_fails_goes_back_and_the_other_entries_stay() {
+    let node = Node::start().await;
+    let file = node.scratch().join("mcp.json");
+    let import = async |desk: &Value, argument: &str, wait: &str| {
+        let other = json!({ "command": "python3", "args": [SERIAL, argument] });
+        let servers = json!({ "mcpServers": { "desk": desk, "other": other } });
+        fs::write(&file, servers.to_string()).unwrap();
+        node.cli(&[
+            "server",
+            "import",
+            file.to_str().unwrap(),
+            "--json",
+            "--wait",
+            wait,
+        ])
+        .await
+    };
+    let script = format!("env | grep -qx TOKEN=sesame && exec python3 {SERIAL}");
+    let working = json!({ "command": "sh", "args": ["-c", script], "env": { "TOKEN": "sesame" } });
+    import(&working, "first", "60s").await.ok();
+    let before = operation(&node, "desk").await;
+    let misspelt = json!({ "command": "no-such-program", "env": { "TOKEN": "other" } });
+    for (desk, argument) in [(&misspelt, "second"), (&json!({ "url": NOWHERE }), "third")] {
+        let printed = import(desk, argument, "60s").await;
+        assert_eq!(printed.code, Some(1), "{printed:?}");
+        let report: Value = serde_json::from_str(&printed.stdout).unwrap();
+        assert_eq!(report["rejected"][0]["name"], "desk", "{report}");
+        assert_eq!(report["names"], json!(["other"]), "{report}");
+        assert_eq!(operation(&node, "desk").await["transport"], before["transport"]);
+        node.call_tool("desk", "work", json!({})).await;
+        assert_eq!(operation(&node, "other").await["transport"]["args"][1], argument);
+    }
+
+    let corrected = import(&working, "third", "60s").await.ok();
+    assert_eq!(serde_json::from_str::<Value>(&corrected).unwrap()["imported"], 0);
+    import(&misspelt, "third", "0").await.ok();
+    assert_eq!(
+        operation(&node, "desk").await["transport"]["command"],
+        "no-such-program"
+    );
+}
+
+#[tokio::test]
 async fn an_import_of_another_file_replaces_no_server_unasked() {
     let node = Node::start().await;
     let content = |argument: &str| {

@@ -22,8 +22,9 @@ export const registry = {
   probe: (name: string) => post<unknown>(path`/servers/${name}/probe`),
   login: (name: string, options?: CallOptions) => get<ServerLoginState>(path`/servers/${name}/oauth`, undefined, options),
   logIn: (name: string) => post<ServerLoginStarted>(path`/servers/${name}/oauth/start`, { origin: here("/") }),
-  /** Imports servers from the text of a file, whose format the node recognises. A dry run changes nothing. */
-  importFrom: (content: string, sandbox: boolean, dry_run = false, replace: string[] = []) => post<ImportReport>("/servers/import", { content, dry_run, replace, ...(sandbox && { sandbox }) }),
+  /** Imports servers from the text of a file, whose format the node recognises. A dry run changes nothing. Changes are checked as in `changeChecked`. */
+  importFrom: (content: string, sandbox: boolean, dry_run = false, replace: string[] = []) =>
+    post<ImportReport>(withQuery("/servers/import", { wait_ms: replace.length > 0 ? START_MS_MAX : undefined }), { content, dry_run, replace, ...(sandbox && { sandbox }) }),
   enable: (name: string) => patch<ServerDetail>(path`/servers/${name}`, { enabled: true }),
   setSecret: (name: string, value: string) => put<SecretInfo>(path`/secrets/${name}`, { value }),
   tools: async (name: string, options?: CallOptions) => itemsOf<Tool>(await get(path`/servers/${name}/tools`, undefined, options), "tools"),

@@ -11,14 +11,14 @@ use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::health::HealthStatus;
 use troupe_protocol::server::{ServerEntry, ServerName, ServerPatch, Transport};
 use troupe_protocol::time::Timestamp;
-use troupe_registry::{RegistryError, WayBack};
+use troupe_registry::{FailedChange, FormerServer, RegistryError, WayBack};
 use troupe_runtime::{Deadline, acting, blocking, clock};
 
 use crate::error::TakeBackOutcome;
 use crate::installer::CatalogInstaller;
 use crate::{CatalogError, Catalogs};
 
-const READ_TIMEOUT: Duration = Duration::from_secs(10);
+pub(crate) const READ_TIMEOUT: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How long health checks may be unavailable, as they are while a server changes its node.
 const UNCHECKED_TIME_MAX: Duration = Duration::from_secs(10);
@@ -43,11 +43,20 @@ impl CatalogInstaller {
             health: health.clone(),
             name: name.clone(),
         };
+        self.run_to_end(async move { change.run(patch, wait).await })
+            .await
+    }
+
+    /// Runs a change in a task of its own, so that a caller who leaves cannot prevent the way back.
+    pub(crate) async fn run_to_end<T: Send + 'static>(
+        &self,
+        change: impl Future<Output = Result<T, CatalogError>> + Send + 'static,
+    ) -> Result<T, CatalogError> {
         let (sender, outcome) = tokio::sync::oneshot::channel();
         let changing = acting::within(acting::current(), async move {
-            let outcome = change.run(patch, wait.min(START_TIME_MAX)).await;
+            let outcome = change.await;
             if let Err(Err(error)) = sender.send(outcome) {
-                tracing::warn!(server = %change.name, code = %error.code(), "a change has failed after its caller left");
+                tracing::warn!(code = %error.code(), "a change has failed after its caller left");
             }
         });
         {
@@ -66,43 +75,63 @@ fn interrupted() -> RegistryError {
     }
 }
 
-struct CheckedChange {
-    catalogs: Arc<Catalogs>,
-    health: HealthHandle,
-    name: ServerName,
+pub(crate) struct CheckedChange {
+    pub catalogs: Arc<Catalogs>,
+    pub health: HealthHandle,
+    pub name: ServerName,
 }
 
 impl CheckedChange {
     async fn run(&self, patch: ServerPatch, wait: Duration) -> Result<Arc<ServerEntry>, CatalogError> {
-        let parts = &self.catalogs.parts;
-        let view = parts
-            .registry
-            .linearized_view(Deadline::within(READ_TIMEOUT))
-            .await?;
+        let registry = &self.catalogs.parts.registry;
+        let view = registry.linearized_view(Deadline::within(READ_TIMEOUT)).await?;
+        let former = self.read_if_working(view.get(self.name.as_str())).await?;
+        let changed = registry.update(&self.name, patch.clone()).await?;
+        if let Some(former) = former {
+            let change = FailedChange::Patch(Box::new(patch));
+            self.check_or_go_back(former, &changed, change, wait).await?;
+        }
+        Ok(changed)
+    }
+
+    /// What the way back needs. A server that is disabled or has failed gets none.
+    pub async fn read_if_working(
+        &self,
+        entry: Option<Arc<ServerEntry>>,
+    ) -> Result<Option<FormerServer>, RegistryError> {
         let has_failed = self
             .health
             .report(&self.name)
             .is_some_and(|report| report.has_failed());
-        let entry = view.get(self.name.as_str());
         let Some(entry) = entry.filter(|entry| entry.operation.enabled && !has_failed) else {
-            return Ok(parts.registry.update(&self.name, patch).await?);
+            return Ok(None);
         };
-        let registry = parts.registry.clone();
+        let registry = self.catalogs.parts.registry.clone();
         let former = blocking(move || registry.former_server(entry)).await;
-        let former = former.map_err(|_| interrupted())??;
-        let changed = parts.registry.update(&self.name, patch.clone()).await?;
-        if !changed.operation.enabled || endpoint(&changed) == endpoint(&former.entry) {
-            return Ok(changed);
+        former.map_err(|_| interrupted())?.map(Some)
+    }
+
+    /// If the server has got another command or URL, waits for its start, and goes back without one.
+    pub async fn check_or_go_back(
+        &self,
+        former: FormerServer,
+        changed: &ServerEntry,
+        change: FailedChange,
+        wait: Duration,
+    ) -> Result<(), CatalogError> {
+        let parts = &self.catalogs.parts;
+        if !changed.operation.enabled || endpoint(changed) == endpoint(&former.entry) {
+            return Ok(());
         }
-        let Err(reason) = self.wait_for_start(wait).await else {
-            return Ok(changed);
+        let Err(reason) = self.wait_for_start(wait.min(START_TIME_MAX)).await else {
+            return Ok(());
         };
-        let snapshot = new_snapshot(&former.entry, &changed);
+        let snapshot = new_snapshot(&former.entry, changed);
         let node = parts.upstreams.local_servers().node_of_shared_process(&self.name);
         let is_elsewhere = node.is_some_and(|node| node != parts.cluster.node_id());
         let way_back = WayBack {
             former,
-            patch,
+            change,
             keeps_undo: snapshot.is_some() && is_elsewhere,
         };
         let server = self.name.clone();
@@ -204,7 +233,7 @@ impl CheckedChange {
 }
 
 /// The command with its arguments, or the URL.
-fn endpoint(server: &ServerEntry) -> Option<(&str, &[String])> {
+pub(crate) fn endpoint(server: &ServerEntry) -> Option<(&str, &[String])> {
     Some(match server.operation.transport.as_ref()? {
         Transport::Stdio { command, args, .. } => (command.as_str(), args.as_slice()),
         Transport::StreamableHttp { url, .. }

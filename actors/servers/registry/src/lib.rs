@@ -76,8 +76,8 @@ pub use setup::RegistryDraft;
 pub use shell::{RegistryActor, child};
 pub use soft_deleted::{DeletionReason, SoftDeleted, SoftDeletedTree};
 pub use state::Installation;
-pub use state::way_back::{FormerServer, TakenBack, WayBack};
-pub use storage::{TREES, stored_servers};
+pub use state::way_back::{FailedChange, FormerServer, TakenBack, WayBack};
+pub use storage::{TREES, backed_up_server, stored_servers};
 pub use view::RegistryView;
 pub use virtual_servers::{VirtualServer, VirtualServerError, VirtualServersHandle};
 

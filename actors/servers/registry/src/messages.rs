@@ -323,9 +323,17 @@ impl RegistryHandle {
     /// A server with the secrets and the document that a change may delete. Blocks, because it reads the store.
     ///
     /// # Errors
-    /// When its document cannot be read.
+    /// When it was removed, or its document cannot be read.
     pub fn former_server(&self, entry: Arc<ServerEntry>) -> Result<FormerServer, RegistryError> {
-        FormerServer::read(entry, &self.store, &*self.sealer)
+        let view = self.view();
+        let listed = view
+            .servers
+            .get(&entry.name)
+            .ok_or_else(|| RegistryError::NotFound {
+                name: entry.name.to_string(),
+            })?;
+        let versions = listed.record.versions.clone();
+        FormerServer::read(entry, versions, &self.store, &*self.sealer)
     }
 
     /// Gives a server the command or URL that it had before a change.

@@ -125,9 +125,12 @@ async fn share_and_only_grant_what_they_name() {
     let url = &upstream.url;
     let ada = add_user(&node, "ada").await;
     let bob = add_user(&node, "bob").await;
-    let misspelt = ["server", "add", "wiki", "--url", url, "--share", "user:adda"];
-    assert!(node.cli(&misspelt).await.failed().contains("adda"));
-    assert_eq!(node.api.get("/api/v1/servers/wiki").await.status, 404);
+    for name in ["adda", "user:adda", "group:adda", "key:adda"] {
+        let callers = format!("bob,{name}");
+        let misspelt = ["server", "add", "wiki", "--url", url, "--share", &callers];
+        assert!(node.cli(&misspelt).await.failed().contains("adda"));
+        assert_eq!(node.api.get("/api/v1/servers/wiki").await.status, 404);
+    }
     run(&node, &format!("server add wiki --url {url} --share ada")).await;
     assert!(reaches(&ada, "wiki").await && !reaches(&bob, "wiki").await);
     assert!(reaches(&node.api, "wiki").await);
@@ -138,6 +141,9 @@ async fn share_and_only_grant_what_they_name() {
         json!({ "mcpServers": { "notes": { "url": url } } }).to_string(),
     )
     .unwrap();
+    let misspelt = ["server", "import", file.to_str().unwrap(), "--share", "adda"];
+    assert!(node.cli(&misspelt).await.failed().contains("adda"));
+    assert_eq!(node.api.get("/api/v1/servers/notes").await.status, 404);
     run(
         &node,
         &format!("server import {} --share everyone", file.display()),

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use troupe_protocol::error::Code;
-use troupe_protocol::server::{ServerEntry, ServerPatch};
+use troupe_protocol::server::ServerPatch;
 use troupe_runtime::clock;
 use troupe_store::retry_on_conflict;
 
@@ -12,7 +12,7 @@ use crate::data_path::DataPaths;
 use crate::error::RegistryError;
 use crate::package_change;
 use crate::record::ServerRecord;
-use crate::state::way_back::{TakenBack, WayBack};
+use crate::state::way_back::{FailedChange, TakenBack, WayBack};
 use crate::state::{RegistryChange, RegistryState, request_restart};
 
 impl RegistryActor {
@@ -21,7 +21,7 @@ impl RegistryActor {
         let name = &former.entry.name;
         let written = retry_on_conflict!({
             self.refresh().await?;
-            let before = with_former_settings(&self.state, &former.entry)?;
+            let before = with_former_settings(&self.state, way_back)?;
             let (mut change, taken_back) = apply_other_options(&before, way_back)?;
             if way_back.keeps_undo {
                 package_change::record_in(&mut change, &self.state, &self.storage.aside.store);
@@ -50,21 +50,28 @@ impl RegistryActor {
             outcome.map(|()| taken_back)
         });
         let taken_back = written.map_err(|error| RegistryError::store(&error))?;
-        if way_back.patch.openapi.is_some() || way_back.patch.grpc.is_some() {
+        if let FailedChange::Patch(patch) = &way_back.change
+            && (patch.openapi.is_some() || patch.grpc.is_some())
+        {
             self.forget_documents(name, &Ok(())).await;
         }
         Ok(taken_back)
     }
 }
 
-/// The registry in which the server has its former settings. Fails unless exactly one change has followed them.
-fn with_former_settings(state: &RegistryState, former: &ServerEntry) -> Result<RegistryState, RegistryError> {
+/// The registry in which the server has its former settings. Fails if another change has followed the failed one.
+fn with_former_settings(state: &RegistryState, way_back: &WayBack) -> Result<RegistryState, RegistryError> {
+    let former = &way_back.former.entry;
     let mut record = ServerRecord::clone(state.get(&former.name)?);
-    if record.revision != former.revision + 1 || record.created_at != former.created_at {
+    if record.revision != way_back.revision() || record.created_at != former.created_at {
         return Err(RegistryError::Store {
             code: Code::WriteConflict,
             detail: format!("server {} was changed by another request meanwhile", former.name),
         });
+    }
+    // Versions name the file and its values, and tell the next import what is new.
+    if matches!(way_back.change, FailedChange::Import(_)) {
+        record.versions.clone_from(&way_back.former.versions);
     }
     let restarted_at = record.operation.restarted_at;
     record.operation = former.operation.clone();
@@ -83,12 +90,7 @@ fn apply_other_options(
     way_back: &WayBack,
 ) -> Result<(RegistryChange, TakenBack), RegistryError> {
     let name = &way_back.former.entry.name;
-    // Without a transport, an update ignores the fields that describe one. The certificates belong to the URL.
-    let options = ServerPatch {
-        ca_certificate: None,
-        ..way_back.patch.clone()
-    };
-    match before.update(name, &options, None, clock::now()) {
+    match before.update(name, &way_back.other_options(), None, clock::now()) {
         Ok(change) => Ok((change, TakenBack::Transport)),
         Err(_) => {
             let change = before.update(name, &ServerPatch::default(), None, clock::now())?;

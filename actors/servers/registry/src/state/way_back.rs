@@ -12,11 +12,13 @@ use troupe_store::Store;
 
 use crate::draft::seal;
 use crate::error::RegistryError;
+use crate::record::PublishedVersion;
 use crate::secrets::SecretSealer;
 
 /// A server before a change, with what that change may delete.
 pub struct FormerServer {
     pub entry: Arc<ServerEntry>,
+    pub(crate) versions: Vec<PublishedVersion>,
     pub(crate) secrets: Vec<(SecretName, ClearText)>,
     /// Its OpenAPI document or gRPC descriptors.
     pub(crate) document: Option<String>,
@@ -31,6 +33,7 @@ impl fmt::Debug for FormerServer {
 impl FormerServer {
     pub(crate) fn read(
         entry: Arc<ServerEntry>,
+        versions: Vec<PublishedVersion>,
         store: &Store,
         sealer: &dyn SecretSealer,
     ) -> Result<Self, RegistryError> {
@@ -52,6 +55,7 @@ impl FormerServer {
         })?;
         Ok(Self {
             entry,
+            versions,
             secrets,
             document,
         })
@@ -62,9 +66,50 @@ impl FormerServer {
 #[derive(Debug)]
 pub struct WayBack {
     pub former: FormerServer,
-    pub patch: ServerPatch,
+    pub change: FailedChange,
     /// Whether `troupe catalog upgrade --undo` must still find the files from before the change.
     pub keeps_undo: bool,
+}
+
+/// How a server got the command or URL with which it does not start.
+#[derive(Debug)]
+pub enum FailedChange {
+    Patch(Box<ServerPatch>),
+    /// An import, with the server as that has left it.
+    Import(Arc<ServerEntry>),
+}
+
+impl WayBack {
+    /// The server's revision, if nothing has followed the change.
+    pub(crate) fn revision(&self) -> u64 {
+        match &self.change {
+            FailedChange::Patch(_) => self.former.entry.revision + 1,
+            FailedChange::Import(changed) => changed.revision,
+        }
+    }
+
+    /// The options of the change that stay, because they may be restrictions.
+    pub(crate) fn other_options(&self) -> ServerPatch {
+        let before = &self.former.entry.operation;
+        match &self.change {
+            // Without a transport, an update ignores the fields that describe one. The certificates belong to the URL.
+            FailedChange::Patch(patch) => ServerPatch {
+                ca_certificate: None,
+                ..ServerPatch::clone(patch)
+            },
+            // An import only widens a sandbox that exists.
+            FailedChange::Import(_) if before.sandbox.is_some() => ServerPatch::default(),
+            FailedChange::Import(changed) => {
+                let after = &changed.operation;
+                ServerPatch {
+                    sandbox: after.sandbox.clone().map(Into::into),
+                    sharing: (after.sandbox.is_some() && after.sharing != before.sharing)
+                        .then_some(after.sharing),
+                    ..ServerPatch::default()
+                }
+            }
+        }
+    }
 }
 
 /// What was taken back.

@@ -10,6 +10,7 @@ use std::{
 };
 
 use clap::{Args, ValueEnum};
+use http::Method;
 use serde_json::Value;
 use troupe_protocol::{
     address::is_on_this_machine,
@@ -110,7 +111,7 @@ pub async fn run(
         folder: folder.flatten().map(|folder| folder.display().to_string()),
     };
     let share = args.share.check(client).await?;
-    let answer = client.post(&["servers", "import"], &source).await?;
+    let answer = send(client, &source, args.wait, output).await?;
     let mut has_failed = has_failed(&answer);
     if args.dry_run {
         output.note("dry run, nothing is changed:");
@@ -140,6 +141,23 @@ pub async fn run(
     } else {
         ExitCode::SUCCESS
     })
+}
+
+/// The node waits for the working servers that get another command or URL, and takes back what does not start.
+async fn send(
+    client: &Client,
+    source: &ImportSource,
+    wait: start::WaitArgs,
+    output: Output,
+) -> Result<Value, CliError> {
+    let path = ["servers", "import"];
+    let (Some(timeout), false) = (wait.timeout(), source.dry_run) else {
+        return client.post(&path, source).await;
+    };
+    let query = [("wait_ms", timeout.as_millis().to_string())];
+    // An installation, a start, and the start of the former command.
+    let request = client.send_within(Method::POST, &path, &query, source, 3 * start::START_TIME_MAX);
+    start::wait_for_test("changed servers", request, output).await
 }
 
 /// Whether a file has the extension of MCP bundles, or the one that they had before.

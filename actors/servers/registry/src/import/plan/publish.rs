@@ -46,6 +46,8 @@ impl ImportPlanner<'_> {
         if is_latest && follows {
             self.work.apply(change);
             let transport = sealed.transport.take();
+            item.notes
+                .insert(0, format!("changed: version {}", item.manifest.version));
             change = self
                 .work
                 .update(&name, &ServerPatch::default(), transport, self.now)?;

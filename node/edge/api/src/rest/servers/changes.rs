@@ -40,6 +40,7 @@ pub(super) async fn register_server(
     prepare(&state, &mut new).await?;
     let subject = new.name.clone().unwrap_or_default();
     let entered = entered_in(&new);
+    state.access.finish_removals().await?;
     let audited = state.auditing(&caller, "server.register", &subject);
     let registered = state.registry.register(new, &caller.principal).await;
     audited.ended(&registered);
@@ -84,17 +85,16 @@ pub(super) async fn forget_former(state: &ApiState, name: &ServerName) -> ApiRes
 #[into_params(parameter_in = Query)]
 pub(super) struct ChangeQuery {
     /// Time in milliseconds to wait for the start of a working server that gets another command or URL, not counting the
-    /// installation of packages. If it does not start, the request fails, and the server gets its former command or URL, with its
-    /// secrets. Default: 0, which saves without a check.
-    wait_ms: u64,
+    /// installation of packages. If it does not start, it gets its former command or URL, with its secrets; a change then
+    /// fails, and an import rejects the entry. Default: 0, which saves without a check.
+    pub wait_ms: u64,
 }
 
 /// Whether a request may wait for the start of a server, which has its own timeout.
 pub fn may_wait_for_start(request: &Request) -> bool {
     let route = request.extensions().get::<MatchedPath>().map(MatchedPath::as_str);
-    route == Some("/api/v1/servers/{name}")
-        && request.method() == Method::PATCH
-        && request.uri().query().is_some()
+    let is_change = route == Some("/api/v1/servers/{name}") && request.method() == Method::PATCH;
+    (is_change || route == Some("/api/v1/servers/import")) && request.uri().query().is_some()
 }
 
 /// Changes a server. Absent fields keep their values.

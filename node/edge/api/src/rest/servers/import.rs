@@ -1,25 +1,29 @@
 //! The import of servers from the files of other programs.
 
+use std::time::Duration;
+
 use axum::{Json, extract::State};
 use http::HeaderMap;
 use troupe_catalog::PACKAGE_RECIPES;
 use troupe_cluster::propagation::{IndexChange, note_dry_run, note_index_change};
-use troupe_edge::{ApiJson, ApiResult, Caller};
+use troupe_edge::{ApiJson, ApiQuery, ApiResult, Caller};
 use troupe_protocol::server::{ImportReport, ImportSource};
 use troupe_registry::ImportContext;
 
+use super::changes::ChangeQuery;
 use crate::state::ApiState;
 
 /// Imports servers from the configuration file of an MCP client, or from entries of an MCP registry. The report names the
 /// entries that were not imported, and the secrets that the servers still need.
 #[utoipa::path(
-    post, path = "/api/v1/servers/import", tag = "servers", request_body = ImportSource,
+    post, path = "/api/v1/servers/import", tag = "servers", params(ChangeQuery), request_body = ImportSource,
     responses((status = 200, body = ImportReport))
 )]
 pub(super) async fn import_servers(
     State(state): State<ApiState>,
     caller: Caller,
     headers: HeaderMap,
+    ApiQuery(check): ApiQuery<ChangeQuery>,
     ApiJson(source): ApiJson<ImportSource>,
 ) -> ApiResult<Json<ImportReport>> {
     let mut context = import_context(&state, &headers);
@@ -32,8 +36,22 @@ pub(super) async fn import_servers(
         return Ok(Json(report?));
     }
     let format = source.format.map_or("detected", <&'static str>::from);
+    state.access.finish_removals().await?;
     let audited = state.auditing(&caller, "server.import", format);
-    let report = state.registry.import(source, context, &caller.principal).await;
+    let by = &caller.principal;
+    let report = if check.wait_ms > 0 {
+        let wait = Duration::from_millis(check.wait_ms);
+        state
+            .installer
+            .import_checked(source, context, by, wait, &state.health)
+            .await
+    } else {
+        state
+            .registry
+            .import(source, context, by)
+            .await
+            .map_err(Into::into)
+    };
     audited.ended(&report);
     note_index_change(IndexChange::Servers);
     Ok(Json(report?))
