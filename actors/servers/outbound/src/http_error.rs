@@ -1,5 +1,7 @@
 //! An HTTP error whose body is a JSON-RPC error is the server's reply, and has the status in its data.
+//! The failed result of an OpenAPI or gRPC service has it in `_meta`.
 
+use serde_json::Value;
 use serde_json::value::RawValue;
 use troupe_protocol::failure::{Failure, FailureCause};
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits};
@@ -35,6 +37,20 @@ pub fn status_of(error: &RawValue) -> Option<u16> {
         .ok()
 }
 
+/// The failed result of a tool, with the status of its service.
+pub fn result_with_status(mut result: Value, status: Option<u16>) -> Value {
+    if let Some(status) = status {
+        result["_meta"][STATUS_MEMBER] = status.into();
+    }
+    result
+}
+
+/// The status that [`result_with_status`] has added.
+pub fn status_of_result(result: &RawValue) -> Option<u16> {
+    let [status] = edit::find_in(result, "_meta", [STATUS_MEMBER]);
+    status?.get().parse().ok()
+}
+
 /// A JSON-RPC error as a failure, with its HTTP status if it has one.
 pub fn rejection(error: &RawValue) -> Failure {
     let http_status = status_of(error);
@@ -57,6 +73,17 @@ pub fn handshake_rejection(request: &str, error: &RawValue) -> Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_result_has_only_the_status_that_was_added() {
+        let result =
+            serde_json::json!({ "content": [{ "type": "text", "text": "HTTP 500" }], "isError": true });
+        for status in [None, Some(503)] {
+            let marked =
+                serde_json::value::to_raw_value(&result_with_status(result.clone(), status)).unwrap();
+            assert_eq!(status_of_result(&marked), status);
+        }
+    }
 
     #[test]
     fn a_reply_keeps_its_data_beside_the_status() {

@@ -33,7 +33,6 @@ pub use error::DescriptorsError;
 pub use prepare::prepare;
 pub use proto::compile_files;
 pub use server::GrpcServer;
-pub use status::error_status;
 
 #[cfg(test)]
 mod tests;

@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 use tonic::Status;
 use tonic_health::pb::health_check_response::ServingStatus;
+use troupe_outbound::http_error::result_with_status;
 use troupe_outbound::{BuiltinError, BuiltinServer, LocalCall};
 use troupe_protocol::access::Principal;
 use troupe_protocol::mcp::{Era, ProtocolVersion, ToolDescriptor};
@@ -24,7 +25,7 @@ use super::error::DescriptorsError;
 use super::files::DescriptorFiles;
 use super::method::{Method, Methods};
 use super::reflection::files_of;
-use super::status::{as_cause, is_not_connected, text_for_caller, without_panic};
+use super::status::{as_cause, http_status, is_not_connected, text_for_caller, without_panic};
 use crate::openapi::failed;
 
 /// Methods that were read by server reflection are read again when tools are listed after this time.
@@ -105,7 +106,8 @@ impl GrpcServer {
         };
         without_panic(called).await.or_else(|status| {
             self.note_disconnection(&status);
-            text_for_caller(&status, &methods.pool).map(|text| failed(&text))
+            let text = text_for_caller(&status, &methods.pool)?;
+            Ok(result_with_status(failed(&text), http_status(&status)))
         })
     }
 

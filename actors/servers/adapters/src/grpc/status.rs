@@ -99,19 +99,16 @@ pub(super) fn text_for_caller(status: &Status, pool: &DescriptorPool) -> Result<
     Ok(text)
 }
 
-/// The HTTP status that corresponds to the text of a failed call, if its code is about the credentials or the service itself. UNKNOWN
-/// is not: gRPC libraries send it for any exception, also for one that an argument has caused.
-pub fn error_status(text: &str) -> Option<u16> {
-    let name = text.split([':', '\n']).next()?;
-    let statuses = [
-        (Code::Unauthenticated, 401),
-        (Code::Internal, 500),
-        (Code::DataLoss, 500),
-        (Code::Unimplemented, 501),
-        (Code::DeadlineExceeded, 504),
-    ];
-    let (_, status) = statuses.into_iter().find(|(code, _)| name_of(*code) == name)?;
-    Some(status)
+/// The HTTP status that corresponds to a failed call, if its code is about the credentials or the service
+/// itself. UNKNOWN is not: gRPC libraries send it for any exception, also for one that an argument has caused.
+pub(super) fn http_status(status: &Status) -> Option<u16> {
+    match status.code() {
+        Code::Unauthenticated => Some(401),
+        Code::Internal | Code::DataLoss => Some(500),
+        Code::Unimplemented => Some(501),
+        Code::DeadlineExceeded => Some(504),
+        _ => None,
+    }
 }
 
 fn describe_detail(detail: &Any, pool: &DescriptorPool) -> String {
@@ -152,7 +149,7 @@ mod tests {
             (Status::internal("no database"), Some(500)),
             (Status::not_found("UNAUTHENTICATED"), None),
         ] {
-            assert_eq!(error_status(&describe(&status)), expected, "{status}");
+            assert_eq!(http_status(&status), expected, "{status}");
         }
     }
 }

@@ -5,10 +5,11 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use reqwest::Response;
 use reqwest::header::{CONTENT_TYPE, LOCATION};
+use reqwest::{Response, StatusCode};
 use serde_json::{Value, json};
 use troupe_outbound::content_coding;
+use troupe_outbound::http_error::result_with_status;
 use troupe_protocol::{media_type::essence, text::decode_body};
 
 use super::tool::is_text;
@@ -58,13 +59,10 @@ pub(super) async fn result_of(response: Response, bytes_max: usize, declared: &[
     result
 }
 
-/// Begins the text of a failed operation.
-const ERROR_PREFIX: &str = "the service returned HTTP ";
-
-/// The HTTP error that the text of a failed operation reports.
-pub fn error_status(text: &str) -> Option<u16> {
-    let status = text.strip_prefix(ERROR_PREFIX)?.get(..3)?;
-    status.parse().ok().filter(|status| *status >= 400)
+/// The result of an operation whose response has an error status, or cannot be read.
+fn failed_with_status(status: StatusCode, ending: &str) -> Value {
+    let result = failed(&format!("the service returned HTTP {status}{ending}"));
+    result_with_status(result, Some(status.as_u16()).filter(|status| *status >= 400))
 }
 
 async fn result_of_body(response: Response, bytes_max: usize, headers: &[String]) -> Value {
@@ -82,7 +80,7 @@ async fn result_of_body(response: Response, bytes_max: usize, headers: &[String]
     let mut address = response.url().clone();
     let body = match whole(response, bytes_max).await {
         Ok(body) => body,
-        Err(why) => return failed(&format!("{ERROR_PREFIX}{status}, but {why}")),
+        Err(why) => return failed_with_status(status, &format!(", but {why}")),
     };
     // Only redirects within the service are followed, since the request has its credentials.
     if let Some(location) = location {
@@ -94,13 +92,10 @@ async fn result_of_body(response: Response, bytes_max: usize, headers: &[String]
     let text = || decode_body(&body, content_type.as_deref());
     if !status.is_success() {
         let said = text();
-        let said = said.trim();
-        let text = if said.is_empty() {
-            format!("{ERROR_PREFIX}{status}")
-        } else {
-            format!("{ERROR_PREFIX}{status}\n{said}")
+        return match said.trim() {
+            "" => failed_with_status(status, ""),
+            said => failed_with_status(status, &format!("\n{said}")),
         };
-        return failed(&text);
     }
     if body.is_empty() {
         return json!({ "content": [text_block(&format!("HTTP {status}"))] });

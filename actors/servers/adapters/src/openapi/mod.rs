@@ -39,7 +39,6 @@ mod style;
 mod swagger;
 mod tool;
 
-pub use answer::error_status;
 pub(crate) use answer::{failed, text_block};
 pub use document::{DOCUMENT_BYTES_MAX, Document, DocumentError};
 pub(crate) use names::free_name;

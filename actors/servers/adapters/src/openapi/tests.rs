@@ -264,6 +264,7 @@ async fn answers_of_all_kinds_are_results() {
     let result = |tool: &'static str| call(&server, tool, json!({}));
     let missing = result("missing").await.unwrap();
     assert_eq!(missing["isError"], true);
+    assert_eq!(missing["_meta"]["troupe/httpStatus"], 404);
     assert_eq!(
         missing["content"][0]["text"],
         "the service returned HTTP 404 Not Found\nno such thing"

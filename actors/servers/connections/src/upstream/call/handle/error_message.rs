@@ -9,7 +9,7 @@ use regex::{Captures, Regex};
 use serde_json::Value;
 use serde_json::value::RawValue;
 use troupe_outbound::UpstreamError;
-use troupe_outbound::http_error::status_of;
+use troupe_outbound::http_error::{status_of, status_of_result};
 use troupe_policy::CallCause;
 use troupe_protocol::guard::SensitiveData::{Card, Email, Iban, Secret};
 use troupe_protocol::jsonrpc::{RawReply, edit};
@@ -56,15 +56,14 @@ impl UpstreamHandle {
         let Some((message, transport)) = message_of(reply).zip(transport_of(pool, name)) else {
             return cause;
         };
-        // These results are Troupe's own. What another tool says of HTTP may be about any site.
-        cause.http_status = match transport {
-            Transport::OpenApi { .. } => troupe_adapters::openapi::error_status(&message),
-            Transport::Grpc { .. } => troupe_adapters::grpc::error_status(&message),
-            _ => None,
+        cause.http_status = match (reply, &transport) {
+            (RawReply::Error(error), _) => status_of(error),
+            // These results are Troupe's own. What another tool says of HTTP may be about any site.
+            (RawReply::Result(result), Transport::OpenApi { .. } | Transport::Grpc { .. }) => {
+                status_of_result(result)
+            }
+            (RawReply::Result(_), _) => None,
         };
-        if let RawReply::Error(error) = reply {
-            cause.http_status = status_of(error);
-        }
         if !is_shared && !concerns_all(pool, name, cause.http_status) {
             return cause;
         }
@@ -78,6 +77,7 @@ impl UpstreamHandle {
                 return cause;
             };
             log.redact(endpoint.secrets());
+            log.redact_credentials(endpoint.credentials());
         }
         cause.message = Some(for_operators(&log.clean(&message), &transport, params));
         cause
