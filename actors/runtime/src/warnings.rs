@@ -16,9 +16,9 @@ const RESTARTS: u32 = 3;
 /// The most offline servers that the warning names.
 const OFFLINE_NAMED_MAX: usize = 5;
 
-/// The warnings, worst first.
-pub fn warnings(reports: &[ActorReport], model: &ModelStatus) -> Vec<Warning> {
-    let mut found: Vec<Warning> = reports.iter().flat_map(of_actor).collect();
+/// The warnings, worst first. Their commands name `node`, because they may be pasted at another node.
+pub fn warnings(reports: &[ActorReport], model: &ModelStatus, node: Option<&str>) -> Vec<Warning> {
+    let mut found: Vec<Warning> = reports.iter().flat_map(|report| of_actor(report, node)).collect();
     found.extend(of_model(model));
     found.sort_by(|a, b| {
         b.severity
@@ -28,7 +28,8 @@ pub fn warnings(reports: &[ActorReport], model: &ModelStatus) -> Vec<Warning> {
     found
 }
 
-fn of_actor(report: &ActorReport) -> Vec<Warning> {
+fn of_actor(report: &ActorReport, node: Option<&str>) -> Vec<Warning> {
+    let on_node = node.map(|node| format!(" --on {node}")).unwrap_or_default();
     let mut found = Vec::new();
     let mut warn = |code: WarningCode, severity, state: &str, reason: String| {
         let path = report.path.as_str();
@@ -36,13 +37,13 @@ fn of_actor(report: &ActorReport) -> Vec<Warning> {
             Remedy::new(
                 RemedyAction::ResumeActor,
                 "Resume",
-                format!("run `troupe actor resume {path}`"),
+                format!("run `troupe actor resume {path}{on_node}`"),
             )
         } else {
             Remedy::new(
                 RemedyAction::OpenActor,
                 "Inspect actor",
-                format!("see `troupe actor show {path}`"),
+                format!("see `troupe actor show {path}{on_node}`"),
             )
         };
         let warning = Warning::new(code, WarningScope::Node, format!("{path} {state}"), reason);

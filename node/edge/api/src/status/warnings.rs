@@ -28,29 +28,10 @@ use crate::state::ApiState;
 /// Maximum number of servers that a warning names.
 const SERVERS_SHOWN_MAX: usize = 5;
 
-/// A command for an actor may be pasted at another node.
-fn name_node_in_commands(warnings: &mut [Warning], node: &str) {
-    for warning in warnings {
-        let Some(remedy) = &mut warning.remedy else {
-            continue;
-        };
-        if matches!(remedy.action, RemedyAction::ResumeActor | RemedyAction::OpenActor) {
-            let path = &warning.subject;
-            let advice = remedy
-                .advice
-                .replace(&format!("{path}`"), &format!("{path} --on {node}`"));
-            warning.text = warning.text.replace(&remedy.advice, &advice);
-            remedy.advice = advice;
-        }
-    }
-}
-
 /// The warnings that other nodes may not have, most harmful first.
 pub fn own_warnings(state: &ApiState, reports: &[ActorReport]) -> Vec<Warning> {
-    let mut warnings = warnings(reports, &state.router.status().model);
-    if state.cluster.membership().members.len() > 1 {
-        name_node_in_commands(&mut warnings, state.node_name.as_str());
-    }
+    let node = (state.cluster.membership().members.len() > 1).then_some(state.node_name.as_str());
+    let mut warnings = warnings(reports, &state.router.status().model, node);
     warnings.extend(troupe_edge::withdrawals::warning(state));
     warnings.extend(withdrawal::own_warning(state));
     warnings.extend(address_warning(&state.cluster));
@@ -133,10 +114,11 @@ fn distance_warning(state: &ApiState, cluster: &ClusterStatus) -> Option<Warning
 
 /// Nodes with different timings refuse their link, which otherwise looks like a fault of the network.
 fn timings_warning(cluster: &ClusterStatus) -> Option<Warning> {
-    let code = Code::ClusterSettingsDiffer.to_string();
     cluster.members.iter().find_map(|known| {
-        let link = known.link.as_ref().filter(|link| link.state != LinkState::Up)?;
-        let reason = link.last_error.as_ref().filter(|error| error.contains(&code))?;
+        let link = known.link.as_ref().filter(|link| {
+            link.state != LinkState::Up && link.was_refused_with(Code::ClusterSettingsDiffer)
+        })?;
+        let reason = link.last_error.as_ref()?;
         let reason = format!(
             "node {} has other timings than this node: {reason}",
             known.member.name
