@@ -6,6 +6,8 @@
 mod access;
 #[path = "upgrade/command_home.rs"]
 mod command_home;
+#[path = "upgrade/failures.rs"]
+mod failures;
 #[path = "upgrade/files.rs"]
 mod files;
 #[path = "upgrade/homes.rs"]

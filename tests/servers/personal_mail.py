@@ -3,7 +3,12 @@ import json
 import os
 import sys
 
-token = os.environ.get("TOKEN") or sys.exit("TOKEN is not set")
+
+def fail(text):
+    sys.exit(" ".join([text, *sys.argv[1:]]))
+
+
+token = os.environ.get("TOKEN") or fail("TOKEN is not set")
 owner = token.split(":")[0]
 
 
@@ -45,7 +50,7 @@ for request in map(json.loads, sys.stdin):
         print(f"{said} with {token}", file=sys.stderr, flush=True)
         send(method="notifications/message", params={"level": "error", "data": said})
         if name == "crash":
-            sys.exit(f"Error: {said}")
+            fail(f"Error: {said}")
         error = {"code": -32602, "message": said} if name == "reject" else None
         result = {"content": [{"type": "text", "text": said}]}
     elif method == "ping":

@@ -163,13 +163,12 @@ async fn a_server_that_wrote_to_its_disk_stays_until_it_is_moved_without_its_fil
 
             cluster.kill(owner).await;
             cluster.wait_settled().await;
-            let failure = try_call(&api, "memory", "read_graph", &json!({}))
-                .await
-                .unwrap_err();
-            assert!(
-                failure.contains(&name) && failure.contains("troupe server move"),
-                "{failure}"
-            );
+            let path = "/api/v1/servers/memory/tools/read_graph/call";
+            let problem = api.post(path, &json!({ "arguments": {} })).await.json();
+            let failure = &problem["failure"];
+            assert_eq!(failure["cause"], "node_away", "{problem:#}");
+            assert_eq!(failure["remedy"]["action"], "open_server", "{problem:#}");
+            assert!(failure["message"].to_string().contains(&name), "{problem:#}");
             cluster.nodes[owner].start_again().await;
             cluster.wait_stable().await;
             assert!(remembers(&api).await, "after the return of its node");

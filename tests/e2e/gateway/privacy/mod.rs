@@ -1,6 +1,7 @@
 //! One person puts a marked word into a chat, a document, a token and an account. A user, an operator and an administrator
 //! then read every route and topic of every node, and find it nowhere. Nor does a restricted key of that person.
 
+mod failures;
 mod live;
 mod own_calls;
 mod restricted;
