@@ -1,12 +1,14 @@
-//! The replicated state into a file, while everything goes on; and back.
+//! Online backup of the replicated state to a file, and its restore.
 //!
-//! A backup holds all records as they were at one position of the log. A restore makes the records of a running cluster
-//! those of a backup, by ordinary writes: so it works the same for a cluster of one that was just made, after everything
-//! was lost, and for one of many nodes that is to be set back; and no node has to be stopped or emptied. Its price: it is
-//! many writes, not one. Who reads meanwhile sees some records restored and others not yet. Once begun it goes on to its
-//! end, whether or not who asked for it waits; one that was cut off by the end of its node is completed by running it again.
+//! A backup holds all records as they were at one position of the log. A restore replaces the records of a
+//! running cluster with those of a backup, by ordinary writes. So it works the same for a new single node
+//! after a total loss and for a large cluster that is rolled back, and no node has to be stopped or emptied.
+//! The price is that a restore is not atomic: a concurrent reader sees some records restored and others not
+//! yet. Once begun, a restore runs to its end even if its caller stops waiting. If its node stops, running
+//! the restore again completes it.
 //!
-//! The log's own records (members, who votes) are in no restore: they say what this cluster is, not what it holds.
+//! A restore leaves the log's own records (members, voters) unchanged: they describe the cluster, not its
+//! data.
 
 use std::collections::{HashMap, HashSet};
 use std::fs::File;
@@ -37,25 +39,25 @@ use super::image::{ImageError, ImageReader, ImageWriter};
 use super::machine::{OWN_TREES, number};
 use super::raft::LogId;
 
-/// Writes that wait for the log while the next ones are found out.
+/// How many batches may wait for the log while the next ones are computed.
 const BATCHES_READY_MAX: usize = 4;
 /// Restores that wait for their turn.
 const RESTORES_WAITING_MAX: usize = 4;
-/// How long one write of a restore may take, and for how long it is repeated while there is no leader.
+/// The timeout of one write of a restore, including retries while there is no leader.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
-/// The pause before that.
+/// The pause before a retry.
 const WRITE_AGAIN_AFTER: Duration = Duration::from_millis(200);
 
-/// What a backup is of.
+/// The metadata of a backup.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BackupHeader {
-    /// The last entry of the log that is in it.
+    /// The last entry of the log that the backup includes.
     pub position: u64,
-    /// The membership at that position; for people only.
+    /// The membership's epoch at that position; only for display.
     pub epoch: Epoch,
     /// The node that wrote it.
     pub node: NodeId,
-    /// What names the cluster, which alone can open its secrets.
+    /// The fingerprint of the cluster, which alone can decrypt the backup's secrets.
     pub authority: String,
     pub made_at: Timestamp,
     /// The version of the program that wrote it.
@@ -67,7 +69,7 @@ pub struct BackupHeader {
 pub struct RestoreCounts {
     /// Records that were put.
     pub put: u64,
-    /// Records that are in no backup and were removed.
+    /// Records that were removed because the backup lacks them.
     pub removed: u64,
     /// Records that were as in the backup already.
     pub unchanged: u64,
@@ -108,10 +110,7 @@ fn write_image(out: impl Write, header: &[u8], mut state: ReplicatedSnapshot) ->
     out.flush().map_err(|error| unusable(&error))
 }
 
-/// What a backup is of; reads and checks all of it. Blocks.
-///
-/// # Errors
-/// When it is no whole backup.
+/// Reads and verifies a whole backup, and returns its header. Blocks.
 pub fn inspect_backup(backup: &mut File) -> Result<BackupHeader, LogError> {
     backup.rewind().map_err(|error| unusable(&error))?;
     let reader = ImageReader::begin(BufReader::new(&*backup)).map_err(|error| unusable(&error))?;
@@ -125,14 +124,14 @@ pub fn inspect_backup(backup: &mut File) -> Result<BackupHeader, LogError> {
     Ok(header)
 }
 
-/// What of the cluster's records a restore leaves as it is.
+/// The records that a restore leaves unchanged.
 #[derive(Debug, Clone, Default)]
 pub struct SparedRecords {
-    /// All of these trees.
+    /// All records of these trees.
     pub trees: Vec<&'static str>,
     /// The records of these trees, to which the backup's other records are added.
     pub growing_trees: Vec<&'static str>,
-    /// And these records, by tree and key.
+    /// Single records, by tree and key.
     pub records: HashSet<(String, String)>,
     /// Records that are replaced only in these versions. Another version ends the restore with [`LogError::Conflict`].
     pub guards: Vec<RecordGuard>,
@@ -151,7 +150,7 @@ impl SparedRecords {
     }
 }
 
-/// Restores on their way: one after the other, to the end, whether or not who asked for them still waits.
+/// The queue of restores. They run one at a time, and to their end even if the caller stops waiting.
 pub(super) struct RestoreQueue {
     queue: mpsc::Sender<RestoreRequest>,
     /// Locked by the task that runs the restores, again after a restart of the actor.
@@ -210,7 +209,7 @@ pub(super) async fn run(core: &LogCore) {
             }) => tracing::info!(put, removed, unchanged, "backup restored"),
             Err(error) => tracing::warn!(%error, "cannot restore the backup"),
         }
-        let _ = asked.reply.send(restored); // who asked may have left
+        let _ = asked.reply.send(restored); // the caller may have stopped waiting
     }
 }
 
@@ -240,7 +239,7 @@ async fn restore(
     found_out.await.map_err(|error| unusable(&error))?
 }
 
-/// What a restore writes may be written twice: so it is, while another node comes to lead.
+/// Retries a write during a change of leader. That is safe, because the writes of a restore are idempotent.
 async fn write_for_sure(core: &LogCore, batch: RecordBatch, deadline: Deadline) -> Result<(), LogError> {
     let deadline = deadline.earlier(Deadline::within(WRITE_TIMEOUT));
     loop {
@@ -258,7 +257,8 @@ async fn write_for_sure(core: &LogCore, batch: RecordBatch, deadline: Deadline) 
 
 type RestoreChanges<I> = Peekable<I>;
 
-/// Walks both in the order of trees and keys, and sends what makes the second like the first.
+/// Walks both sequences in the order of trees and keys, and sends the changes that turn `current` into
+/// `wanted`.
 fn find_differences(
     mut wanted: RestoreChanges<impl Iterator<Item = Result<RecordChange, LogError>>>,
     mut current: RestoreChanges<impl Iterator<Item = Result<RecordChange, LogError>>>,
