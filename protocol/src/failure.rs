@@ -113,8 +113,6 @@ pub enum FailureRemedy {
     SetCredentials,
     /// Set the target of a redirect as the server's URL.
     SetUrl,
-    /// Correct the path of the server's URL.
-    CheckUrlPath,
     /// Add a variable that the process has named in its output.
     AddVariable { name: String },
     /// Allow an `action` that the process has tried in its sandbox.
@@ -192,7 +190,9 @@ impl Failure {
                 "check the credit of the account at the provider",
             )),
             (_, Some(403)) => Some(FailureRemedy::advice("check the permissions of the credentials")),
-            (_, Some(404)) => Some(FailureRemedy::CheckUrlPath),
+            (_, Some(404)) => Some(FailureRemedy::advice(
+                "check the path of the URL (many MCP servers use /mcp)",
+            )),
             _ => None,
         };
         failure.remedies.extend(remedy);

@@ -359,19 +359,6 @@ pub enum UpstreamState {
     Stopped,
 }
 
-#[cfg(test)]
-mod tests {
-    #![allow(clippy::unwrap_used)]
-    use super::*;
-
-    #[test]
-    fn start_progress_has_a_text() {
-        let progress = StartProgress::new(StartStep::InstallingPackages, Timestamp::from_unix_ms(1_000));
-        let text = progress.at(Timestamp::from_unix_ms(41_900)).text;
-        assert_eq!(text.as_deref(), Some("installing packages, 40 s"));
-    }
-}
-
 impl UpstreamState {
     /// The state as this audience may see it.
     #[must_use]
@@ -408,5 +395,18 @@ impl UpstreamState {
                 .cloned()
                 .unwrap_or_else(|| sentence::read(reason)),
         )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn start_progress_has_a_text() {
+        let progress = StartProgress::new(StartStep::InstallingPackages, Timestamp::from_unix_ms(1_000));
+        let text = progress.at(Timestamp::from_unix_ms(41_900)).text;
+        assert_eq!(text.as_deref(), Some("installing packages, 40 s"));
     }
 }

@@ -30,12 +30,13 @@ impl Failure {
         {
             output.text = None;
         }
-        let remedies = take(&mut self.remedies).into_iter();
-        self.remedies = remedies
+        let mask = audience.text_mask(transport);
+        let mut masked = self.map_server_text(|text| mask.apply(&text));
+        let remedies = take(&mut masked.remedies).into_iter();
+        masked.remedies = remedies
             .filter_map(|remedy| remedy.for_others(follows_calls))
             .collect();
-        let mask = audience.text_mask(transport);
-        self.map_server_text(|text| mask.apply(&text))
+        masked
     }
 
     /// Changes each text that comes from the server, and leaves Troupe's own words alone.
@@ -83,6 +84,8 @@ impl FailureRemedy {
             {
                 None
             }
+            // Their form has no field for these.
+            Self::AddVariable { .. } | Self::SetTransport { .. } => Some(Self::advice(self.to_string())),
             remedy => Some(remedy),
         }
     }

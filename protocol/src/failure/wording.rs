@@ -161,7 +161,6 @@ impl fmt::Display for FailureRemedy {
                 "replace the secret with the credentials, or add the header \"Authorization: Bearer KEY\" if there is none",
             ),
             Self::SetUrl => f.write_str("if the server has moved, set this URL with `troupe server set`"),
-            Self::CheckUrlPath => f.write_str("check the path of the URL (many MCP servers use /mcp)"),
             Self::AddVariable { name } => write!(f, "add {name} to the server's environment"),
             Self::GrantPermission { action } => {
                 write!(f, "the sandbox does not allow {action}; add this to the server's permissions")
@@ -192,10 +191,10 @@ impl FailureRemedy {
                 return Some(control(RemedyAction::SetSecret, "Set secret").with_target(name));
             }
             Self::Enable { .. } => (RemedyAction::OpenServer, "Open server"),
-            Self::SetTransport { .. } => (RemedyAction::EditServer, "Set command or URL"),
+            Self::SetTransport { .. } => (RemedyAction::EditServer, "Set URL"),
             Self::LogIn { .. } => (RemedyAction::LogIn, "Log in"),
             Self::SetCredentials => (RemedyAction::EditServer, "Edit credentials"),
-            Self::SetUrl | Self::CheckUrlPath => (RemedyAction::EditServer, "Edit URL"),
+            Self::SetUrl => (RemedyAction::EditServer, "Edit URL"),
             Self::AddVariable { name } => {
                 return Some(control(RemedyAction::EditServer, &format!("Add variable {name}")));
             }

@@ -95,9 +95,18 @@ async fn the_quota_of_one_server_leaves_the_session_open() {
 async fn the_handshake_outlasts_a_connection_that_the_server_closes() {
     let node = Node::start().await;
     let (_server, url) = start(&[]).await;
-    node.cli(&["server", "add", "crm", "--url", &format!("{url}/closing")])
-        .await
-        .ok();
+    // The server also closes the connection of the first health check, which `add` would report.
+    node.cli(&[
+        "server",
+        "add",
+        "crm",
+        "--wait",
+        "0",
+        "--url",
+        &format!("{url}/closing"),
+    ])
+    .await
+    .ok();
     node.wait_online("crm").await;
 }
 

@@ -15,7 +15,7 @@ use troupe_protocol::time::Timestamp;
 
 use super::alerts::{AlertState, Alerts, FailureAlert, LatencyAlert, RefusalAlert};
 use super::cause::{CallClass, RowCause};
-use super::offer::{ActiveServer, ActiveServers, ServerKind};
+use super::offer::{ActiveServer, ActiveServers};
 use super::recent_calls::{AlertSubject, CallSample, SubjectKind, median_ms, ranked, total};
 use super::{remedy, server_state};
 

@@ -11,7 +11,7 @@ use tempfile::TempPath;
 use tokio::net::{TcpListener, UnixStream};
 use tokio::sync::OnceCell;
 use tokio_util::task::AbortOnDropHandle;
-use troupe_protocol::server::{Sandbox, SandboxSupport};
+use troupe_protocol::server::SandboxSupport;
 use troupe_runtime::blocking;
 
 use super::confinement::ProcessConfiner;

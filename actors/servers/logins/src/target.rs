@@ -75,7 +75,10 @@ impl LoginTarget {
         };
         let deadline = Deadline::within(RESOLVE_TIMEOUT);
         let mut texts = TextResolver::new(secrets, deadline);
-        let url = texts.url(url).await.map_err(|failure| failure.reason)?;
+        let url = texts
+            .url(url)
+            .await
+            .map_err(|failure| failure.reason.to_string())?;
         // The entry may have moved to another origin since the login.
         if !Url::parse(&url).is_ok_and(|url| plain.has_origin_of(&url)) {
             return Ok(plain);
@@ -85,7 +88,7 @@ impl LoginTarget {
             let references = template.secrets();
             if references.iter().all(|secret| secret.account_value().is_none()) {
                 let value = secrets.resolve(&template, deadline).await;
-                values.insert(header, value.map_err(|failure| failure.reason)?);
+                values.insert(header, value.map_err(|failure| failure.reason.to_string())?);
             }
         }
         let headers = http_client::headers_of(&values)?;

@@ -7,7 +7,7 @@ use tokio::sync::{Semaphore, broadcast};
 use troupe_cluster::{ActorLocation, ClusterHandle};
 use troupe_outbound::{ConnectOptions, UpstreamError};
 use troupe_protocol::error::{Code, Coded};
-use troupe_protocol::failure::Failure;
+use troupe_protocol::failure::{Failure, FailureRemedy};
 use troupe_protocol::health::{HealthEvent, HealthHistory, HealthReport, HealthStatus, TestReport};
 use troupe_protocol::server::{ServerName, Transport};
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
@@ -256,7 +256,7 @@ impl HealthHandle {
 
 /// The error of a server that has no name and no page yet.
 fn of_unregistered(error: &UpstreamError) -> Failure {
-    match error {
+    let mut failure = match error {
         UpstreamError::Unreachable { reason, .. } | UpstreamError::Secret { reason, .. } => {
             reason.clone().with_context("cannot connect to the server")
         }
@@ -266,7 +266,13 @@ fn of_unregistered(error: &UpstreamError) -> Failure {
         UpstreamError::NeedsLogin(_) => Failure::described("the server requires a login")
             .with_advice("Add the server, then log in on its page"),
         error => error.to_failure(),
+    };
+    for remedy in &mut failure.remedies {
+        if *remedy == FailureRemedy::SetUrl {
+            *remedy = FailureRemedy::advice("if the server has moved, use this URL");
+        }
     }
+    failure
 }
 
 /// The report of a server that no node can run for this one. One that was offline before keeps its reason.

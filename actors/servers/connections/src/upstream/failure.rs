@@ -237,7 +237,7 @@ mod tests {
     fn a_long_body_keeps_no_part_of_a_credential() {
         let key = "first half/second half";
         let log = LogRing::default();
-        log.redact_credentials([key.into()]);
+        log.redact_credentials(vec![key.into()]);
         for padding in BODY_BYTES_MAX - key.len()..BODY_BYTES_MAX {
             let refused = TransportFailure::Refused {
                 status: 500,

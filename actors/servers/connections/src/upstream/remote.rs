@@ -405,7 +405,7 @@ impl RemoteServer {
                 }
                 StreamItem::Part(PartialResponse::Piece(piece)) => self.append(&mut text, &piece)?,
                 StreamItem::End(Ok(UpstreamResponse::Failed(AsJson(error)))) => {
-                    return Err(RemoteCallError::answered(error.into()));
+                    return Err(RemoteCallError::answered((*error).into()));
                 }
                 StreamItem::End(Ok(mut answer)) => {
                     if let UpstreamResponse::Result(rest)

@@ -415,7 +415,7 @@ impl BearerToken {
                 self.read_vault().await;
             }
             Err(failure) => {
-                tracing::warn!(server = %self.server, reason = failure.reason, "cannot store the renewed login yet");
+                tracing::warn!(server = %self.server, reason = %failure.reason, "cannot store the renewed login yet");
             }
         }
     }

@@ -166,7 +166,7 @@ async fn questions_about_an_abandoned_call_reach_only_its_caller() {
     let (_other, _other_asked) = at_server(&table, BOB, FORMS);
     let asked = || refusal(&table, None, "elicitation/create");
     assert_eq!(asked(), Some(UndeliveredReason::SeveralCallers));
-    assert!(!table.complete(given_up, Err(TransportFailure::Lost("late".to_owned()))));
+    assert!(!table.complete(given_up, Err(TransportFailure::Lost("late".into()))));
     tokio::time::advance(attribution::ABANDONED_FOR).await;
     assert_eq!(asked(), None);
 }
@@ -193,7 +193,7 @@ fn a_question_waits_until_only_one_caller_is_possible() {
     let (_later, mut later_asked) = at_server(&table, BOB, FORMS);
     assert_eq!(table.refuse_held(), 0);
     assert!(asked.try_recv().is_err());
-    table.complete(other.id, Err(TransportFailure::Lost("over".to_owned())));
+    table.complete(other.id, Err(TransportFailure::Lost("over".into())));
     assert!(asked.try_recv().is_ok());
     assert!(later_asked.try_recv().is_err());
 }
@@ -382,15 +382,15 @@ async fn a_lost_connection_loses_sent_calls_and_allows_others_to_be_repeated() {
     let sent_answer = table.arm(sent.id, 1);
     let queued_answer = table.arm(queued.id, 1);
     table.mark_sent([sent.id]);
-    table.connection_lost(2, "another");
-    table.connection_lost(1, "killed");
+    table.connection_lost(2, &"another".into());
+    table.connection_lost(1, &"killed".into());
     assert_eq!(
         sent_answer.await.unwrap().unwrap_err(),
-        TransportFailure::Lost("killed".to_owned())
+        TransportFailure::Lost("killed".into())
     );
     assert_eq!(
         queued_answer.await.unwrap().unwrap_err(),
-        TransportFailure::NotSent("killed".to_owned())
+        TransportFailure::NotSent("killed".into())
     );
     // The third was not yet given to a connection, so nothing happens to it.
     assert!(table.cancel(CallId(waiting.id)));

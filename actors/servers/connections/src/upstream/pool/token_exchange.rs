@@ -135,7 +135,7 @@ impl UpstreamConnectionPool {
         let secrets = &self.secrets;
         match secrets.store_for_account(&secret, token.into(), None).await {
             Ok(()) => exchanges.presented.lock().insert(identity, digest),
-            Err(failure) => tracing::warn!(reason = failure.reason, "cannot store an access token"),
+            Err(failure) => tracing::warn!(reason = %failure.reason, "cannot store an access token"),
         }
     }
 }
@@ -184,14 +184,14 @@ impl UpstreamConnectionPool {
         };
         let template = SecretTemplate::of_secret(&presented);
         let token = self.secrets.resolve_for_account(&template, deadline).await;
-        let token = token.map_err(|failure| failure.reason)?;
+        let token = token.map_err(|failure| failure.reason.to_string())?;
         let endpoint = self.exchanges.endpoint(settings).await?;
         let exchanged = request(settings, endpoint, &token, audience).await?;
         let value = account.value(TOKEN_VALUE).map_err(|error| error.to_string())?;
         let kept = self
             .secrets
             .store_for_account(&value, exchanged.access_token.into(), None);
-        kept.await.map_err(|failure| failure.reason)?;
+        kept.await.map_err(|failure| failure.reason.to_string())?;
         let lifetime = exchanged.expires_in.map_or(LIFETIME_DEFAULT, Duration::from_secs);
         Ok(Some(lifetime.saturating_sub(EXCHANGE_BEFORE.min(lifetime / 4))))
     }

@@ -147,7 +147,7 @@ pub(in crate::upstream) enum UpstreamResponse {
     Text(String),
     Done,
     /// In place of the error of an [`UpstreamResult`], from format 7 on.
-    Failed(AsJson<StructuredError>),
+    Failed(AsJson<Box<StructuredError>>),
 }
 
 /// The answers of the node that runs a server.
@@ -156,7 +156,9 @@ pub(in crate::upstream) type UpstreamResult = Result<UpstreamResponse, UpstreamE
 /// The answer in the newest form that all nodes read.
 pub(in crate::upstream) fn in_format(format: ClusterFormat, answer: UpstreamResult) -> UpstreamResult {
     match answer {
-        Err(error) if format >= ClusterFormat::V7 => Ok(UpstreamResponse::Failed(AsJson(error.into()))),
+        Err(error) if format >= ClusterFormat::V7 => {
+            Ok(UpstreamResponse::Failed(AsJson(Box::new(error.into()))))
+        }
         answer => answer,
     }
 }

@@ -139,6 +139,9 @@ impl StdioLink {
                 Box::pin(confined::start(server, &line, dependencies.callers, files)).await?
             }
         };
+        if let Some(restriction) = protection.home_restriction() {
+            connection_context.log.note(&restriction);
+        }
         let exposure = protection.exposure.clone();
         let confined = confinement.as_ref().map(|confinement| &confinement.running);
         let (sandbox, refusals) = confined.map(|own| (own.support(), own.refusals())).unzip();
@@ -146,11 +149,7 @@ impl StdioLink {
         if let Some(guard) = &settings.orphan_guard {
             tree.guard(guard, command);
         }
-        if let Err(reason) = tree.limit(settings.process_limits) {
-            // Dropping the owner ends the process.
-            let reason = format!("the memory and file limits of the process cannot be set ({reason})");
-            return Err(SpawnError::refused(command, reason));
-        }
+        limit(&mut tree, command, settings.process_limits)?;
         tracing::debug!(server = %connection_context.calls.server(), process = tree.id(), "started");
         let process = tree.id();
         let running = startup.single_process.started(process);
@@ -277,6 +276,14 @@ impl Drop for StdioLink {
             drop(pump.detach());
         }
     }
+}
+
+/// After an error, the caller drops the tree, which ends the process.
+fn limit(tree: &mut ProcessTree, command: &str, limits: process::ProcessLimits) -> Result<(), SpawnError> {
+    tree.limit(limits).map_err(|reason| {
+        let reason = format!("the memory and file limits of the process cannot be set ({reason})");
+        SpawnError::refused(command, reason)
+    })
 }
 
 enum QueueRefusal {

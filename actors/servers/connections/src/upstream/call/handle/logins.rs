@@ -52,7 +52,7 @@ impl ServerLogins<'_> {
                 .secrets
                 .document(name, &document.digest)
                 .await
-                .map_err(|failure| refused(failure.reason))?;
+                .map_err(|failure| refused(failure.reason.to_string()))?;
             let token_url = openapi::token_url(text, &base_url).await.map_err(refused)?;
             let target = self.login_target(name, &base_url).await?;
             pool.logins.log_in_at(&token_url, name, &target, request).await?;
@@ -100,7 +100,7 @@ impl ServerLogins<'_> {
         let mut texts = TextResolver::new(secrets, Deadline::within(RECONNECT_TIMEOUT));
         texts.url(url).await.map_err(|failure| LoginError::Refused {
             server: name.clone(),
-            reason: failure.reason,
+            reason: failure.reason.to_string(),
         })
     }
 

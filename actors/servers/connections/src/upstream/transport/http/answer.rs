@@ -156,7 +156,7 @@ mod tests {
                 panic!("{end:?}")
             };
             assert!(
-                words.contains("end of file") || words.contains("unexpected EOF"),
+                words.to_string().contains("end of file") || words.to_string().contains("unexpected EOF"),
                 "{words}"
             );
         }

@@ -99,8 +99,12 @@ impl Caller {
             .send_to(at.as_ref(), None, Method::POST, &[], "")
             .await;
         let response = sent.map_err(|failed| match failed {
-            SendError::NotConnected(words) => TransportFailure::NotSent(words),
-            SendError::Broken(words) => TransportFailure::Lost(words),
+            SendError::NotConnected(words) => {
+                TransportFailure::NotSent(crate::upstream::failure::connection_failure(words))
+            }
+            SendError::Broken(words) => {
+                TransportFailure::Lost(crate::upstream::failure::connection_failure(words))
+            }
         })?;
         let body = String::from_utf8(answer::whole(response, 1_024).await?).unwrap();
         Ok(RawReply::Result(RawValue::from_string(body).unwrap()))
