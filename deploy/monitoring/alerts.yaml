@@ -116,7 +116,7 @@ groups:
         annotations:
           summary: "A server answers only with errors or HTTP 429; troupe status names it and its message"
       - alert: TroupeCallWarning
-        expr: max by (code) (troupe_warnings{code=~"calls_slow|callers_refused|calls_dropped"}) > 0
+        expr: max by (code) (troupe_warnings{code=~"calls_slow|calls_blocked|callers_refused|calls_dropped"}) > 0
         for: 1m
         labels:
           severity: warning

@@ -56,6 +56,15 @@ impl HealthStatus {
 /// Failed health checks in a row after which a server is of no use.
 pub const FAILURES_TO_OFFLINE: u32 = 3;
 
+/// The oldest call of a silent shared process, behind which other people's calls wait. It has neither arguments nor a caller.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BlockingCall {
+    /// Absent for other requests, whose names are private.
+    pub tool: Option<String>,
+    pub since: Timestamp,
+    pub waiting_calls: usize,
+}
+
 /// The health of a server.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
 pub struct HealthReport {
@@ -115,6 +124,14 @@ pub struct HealthReport {
     /// The latest crashes of its shared process, since the server was last changed or restarted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub crashes: Option<CrashSeries>,
+    /// When Troupe last ended its shared process for its silence. Only for other nodes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(ignore)]
+    pub hung_at: Option<Timestamp>,
+    /// Only for other nodes; people see it as the warning `calls_blocked`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(ignore)]
+    pub blocking_call: Option<BlockingCall>,
     /// Names of the tools in lower case, separated by line breaks, for searches.
     #[serde(skip)]
     #[schema(ignore)]

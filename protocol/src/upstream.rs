@@ -183,6 +183,9 @@ pub struct ProcessInfo {
     /// The crashes of the processes before this one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub crashes: Option<CrashSeries>,
+    /// When Troupe last ended a process before this one for its silence.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub hung_at: Option<Timestamp>,
 }
 
 impl ProcessInfo {

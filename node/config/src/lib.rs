@@ -409,7 +409,7 @@ impl Default for UpstreamConfig {
     fn default() -> Self {
         Self {
             start_timeout_ms: const { Bounded::new(60 * SECOND_MS) },
-            call_timeout_ms: const { Bounded::new(60 * SECOND_MS) },
+            call_timeout_ms: const { Bounded::new(10 * MINUTE_MS) },
             call_duration_ms_max: const { Bounded::new(HOUR_MS) },
             calls_in_flight_max: const { Bounded::new(1_024) },
             message_bytes_max: const { Bounded::new(16 * MIB) },

@@ -51,6 +51,8 @@ warning_codes! {
         "The scheduled backups have no passphrase, so anyone can read them, and their secrets are lost with the cluster.";
     CallersRefused = "callers_refused",
         "Troupe repeatedly refuses the requests of clients for one cause, such as a key, a rule or a limit.";
+    CallsBlocked = "calls_blocked",
+        "A shared process answers nothing while it works on one call, and other people's calls wait behind it.";
     CallsDropped = "calls_dropped",
         "Troupe itself repeatedly fails to serve the requests of clients.";
     CallsFailing = "calls_failing",

@@ -32,7 +32,7 @@ pub struct Operation {
     /// User who registered the server.
     #[serde(default)]
     pub owner: String,
-    /// Call timeout in milliseconds. Default: ten minutes for tool calls of MCP clients, and otherwise the node's.
+    /// Call timeout in milliseconds. Default: the node's, which is ten minutes.
     pub call_timeout_ms: Option<u64>,
     /// Start timeout in milliseconds. Default: the node's, with additional time to install packages.
     pub start_timeout_ms: Option<u64>,

@@ -61,8 +61,7 @@ pub struct NewServer {
     /// Labels that group servers.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub labels: Vec<String>,
-    /// Call timeout in milliseconds. Default: ten minutes for MCP clients and one for other callers, unless the node's
-    /// `upstream.call_timeout_ms` is changed.
+    /// Call timeout in milliseconds. Default: ten minutes, unless the node's `upstream.call_timeout_ms` is changed.
     pub call_timeout_ms: Option<u64>,
     /// Start timeout in milliseconds: from the start of the process or the first request to the first response. Default:
     /// the node's, and additional time while `npx`, `uvx`, `docker` or another package tool installs the server.

@@ -91,18 +91,66 @@ async fn a_hung_process_is_replaced_and_a_busy_one_is_not() {
     let answered = async || {
         Some(node.cli(&["tool", "call", "one", "hurry"]).await).filter(|printed| printed.code == Some(0))
     };
+    let printed = eventually("a new process", PATIENCE, answered).await.stdout;
+    assert!(!printed.contains(&first), "{printed}");
     assert!(
-        !eventually("a new process", PATIENCE, answered)
-            .await
-            .stdout
-            .contains(&first)
+        printed.contains("The earlier process of this server has ended"),
+        "{printed}"
     );
+    let events = eventually("the event of the restart", PATIENCE, async || {
+        let page = node.api.get("/api/v1/events?kind=server&subject=one").await.ok();
+        Some(page.to_string()).filter(|events| events.contains("Troupe restarted the process of one"))
+    })
+    .await;
+    assert!(!events.contains("had not stopped it"), "{events}");
     assert!(
         node.cli(&["server", "log", "one"])
             .await
             .ok()
             .contains("has answered no request for 3000 ms")
     );
+}
+
+#[tokio::test]
+async fn a_warning_names_the_call_behind_which_other_people_wait() {
+    let options = NodeOptions::default().environment("TROUPE_HEALTH_PROBE_INTERVAL_MS", "500");
+    let node = options.start().await;
+    node.add_server("one", &["python3", SERIAL].map(str::to_owned))
+        .await;
+    node.wait_online("one").await;
+    let new = json!({ "name": "bob", "role": "admin" });
+    let made = node.api.post("/api/v1/keys", &new).await.ok();
+    let bob = node.api.with_key(made["key"].as_str());
+    let stuck = json!({ "arguments": { "seconds": 600, "note": "private-7431" } });
+    let behind = async {
+        eventually("the first call", PATIENCE, async || {
+            let calls = node.api.get("/api/v1/calls").await.ok();
+            calls.to_string().contains("\"work\"").then_some(())
+        })
+        .await;
+        let call = json!({ "arguments": {} });
+        bob.post("/api/v1/servers/one/tools/hurry/call", &call).await
+    };
+    let warned = eventually("the warning", PATIENCE, async || {
+        let overview = node.api.get("/api/v1/overview").await.ok();
+        let mut warnings = overview["warnings"].as_array()?.iter();
+        warnings
+            .find(|warning| warning["code"] == "calls_blocked")
+            .cloned()
+    });
+    let warning = tokio::select! {
+        warning = warned => warning,
+        answer = node.api.post("/api/v1/servers/one/tools/work/call", &stuck) => panic!("{answer:?}"),
+        answer = behind => panic!("{answer:?}"),
+    };
+    assert_eq!(warning["subject"], "one");
+    let text = warning.to_string();
+    assert!(
+        text.contains("a call of work") && !text.contains("private-7431"),
+        "{text}"
+    );
+    let detail = node.api.get("/api/v1/servers/one").await.ok();
+    assert_ne!(detail["status"], "online", "{detail:#}");
 }
 
 #[tokio::test]

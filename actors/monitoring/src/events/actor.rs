@@ -245,6 +245,7 @@ impl EventsActor {
             .announce("cluster/offline/", offline, describe)
             .await?;
         self.check_crashes().await?;
+        self.check_hangs().await?;
         self.check_calls().await
     }
 
@@ -270,6 +271,28 @@ impl EventsActor {
             after.map(|_| event(ClusterEventKind::Server, server, (Severity::Warning, text)))
         };
         self.events.announce("cluster/crashed/", series, describe).await
+    }
+
+    /// One event for each shared process that Troupe has ended for its silence.
+    async fn check_hangs(&self) -> Result<(), WriteError> {
+        let registry = self.sources.registry.view();
+        let health = self.sources.health.view();
+        let hangs = |announced: &ObservedStates| {
+            let mut states = ObservedStates::new();
+            for entry in registry.entries() {
+                let hung_at = health.get(&entry.name).and_then(|report| report.hung_at);
+                let hung_ms = hung_at.map(|at| at.unix_ms().to_string());
+                // A new leader may not have heard the server's report yet.
+                let state = hung_ms.or_else(|| announced.get(entry.name.as_str()).cloned());
+                states.extend(state.map(|state| (entry.name.to_string(), state)));
+            }
+            states
+        };
+        let describe = |server: &str, _: Option<&str>, after: Option<&str>| {
+            let text = format!("Troupe restarted the process of {server}, because it had stopped answering.");
+            after.map(|_| event(ClusterEventKind::Server, server, (Severity::Warning, text)))
+        };
+        self.events.announce("cluster/hung/", hangs, describe).await
     }
 
     /// The state of a warning has its server, if any, and its topic.

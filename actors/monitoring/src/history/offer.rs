@@ -7,7 +7,7 @@ use troupe_policy::OTHER;
 use troupe_protocol::access::SecretName;
 use troupe_protocol::crash_series::CrashSeries;
 use troupe_protocol::failure::FailureCause;
-use troupe_protocol::health::HealthReport;
+use troupe_protocol::health::{BlockingCall, HealthReport};
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::StartStep;
 
@@ -43,6 +43,7 @@ pub struct ActiveServer {
     /// How its last process ended, as every user may read it.
     pub crash_reason: Option<String>,
     pub tools_lost_at: Option<Timestamp>,
+    pub blocking_call: Option<BlockingCall>,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

@@ -1,8 +1,10 @@
-//! Warnings about a server that passes its health checks: its process keeps crashing, or it has lost its tools or a secret. Pure.
+//! Warnings about a server that passes its health checks: its process keeps crashing or is blocked, or it has lost its tools or a
+//! secret. Pure.
 
 use troupe_protocol::api::{Remedy, RemedyAction, Severity, Warning, WarningCode, WarningScope};
 use troupe_protocol::console::Attention;
 use troupe_protocol::error::Code;
+use troupe_protocol::health::BlockingCall;
 use troupe_protocol::text::shortened;
 use troupe_protocol::time::Timestamp;
 
@@ -55,6 +57,14 @@ pub fn warnings(
     {
         add_unless_dismissed(SubjectKind::LostTools, lost_at, lost_at, without_tools(server));
     }
+    if let Some(call) = &offer.blocking_call {
+        let attention = Attention {
+            since: Some(call.since),
+            ..Attention::from(blocked(server, call))
+        };
+        let subjects = Vec::new();
+        warnings.push(GroupWarning { attention, subjects });
+    }
     // Once it is offline, that warning names the secret.
     if offer.checked_us > 0
         && let Some(secret) = &offer.missing_secret
@@ -83,6 +93,29 @@ fn crashing(server: &str, count: u32, last_reason: Option<&str>) -> Warning {
         .with_severity(Severity::Error)
         .with_remedy(read_log(server));
     warning.waits_for = Some("ten minutes without a crash, or a change of the server".to_owned());
+    warning
+}
+
+fn blocked(server: &str, call: &BlockingCall) -> Warning {
+    let title = format!("{server} keeps other people waiting");
+    let what = match &call.tool {
+        Some(tool) => format!("a call of {tool}"),
+        None => "a request".to_owned(),
+    };
+    let waiting = match call.waiting_calls {
+        1 => "another person's call waits".to_owned(),
+        count => format!("{count} calls of other people wait"),
+    };
+    let reason = format!("its shared process is silent during {what}, and {waiting} behind it");
+    let advice = format!(
+        "run `troupe server restart {server}` if the call is stuck; to give each user a process, run `troupe server set \
+         {server} --sharing per_principal`"
+    );
+    let mut warning = Warning::new(WarningCode::CallsBlocked, WarningScope::Server, title, reason)
+        .with_subject(server)
+        .with_title_in_text()
+        .with_remedy(Remedy::new(RemedyAction::RestartServer, "Restart", advice));
+    warning.waits_for = Some("a response of the process".to_owned());
     warning
 }
 

@@ -163,6 +163,8 @@ impl RegistryView {
             failure: failure.as_ref().map(Failure::details),
             unmasked_failure: None,
             search_path: None,
+            hung_at: None,
+            blocking_call: None,
             starting: start_progress(report),
             ..report.clone()
         }

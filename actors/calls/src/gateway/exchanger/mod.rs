@@ -194,7 +194,6 @@ impl RequestExchanger {
         let params = request.params.as_deref();
         match given {
             Some(_) => self.upstreams.call_timeout_of(given),
-            None if request.is_of_mcp_client() => self.upstreams.mcp_client_timeout(server, method, params),
             None => self.upstreams.request_timeout(server, method, params),
         }
     }

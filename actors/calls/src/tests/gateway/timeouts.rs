@@ -25,18 +25,18 @@ async fn minutes_until_timeout(bed: &Bed, endpoint: McpEndpoint, era: Era, param
 }
 
 #[tokio::test]
-async fn at_a_new_server_an_mcp_client_waits_ten_minutes_and_the_rest_api_one() {
+async fn at_a_new_server_every_caller_waits_ten_minutes() {
     let bed = with_new_server(0).await;
     tokio::time::pause();
     let wrapped = json!({ "name": "call_tool", "arguments": silent_call() });
-    for (era, params, expected) in [
-        (Era::Modern, silent_call(), 10),
-        (Era::Modern, wrapped.clone(), 10),
+    for (era, params) in [
+        (Era::Modern, silent_call()),
+        (Era::Modern, wrapped.clone()),
         // Only the REST API makes legacy requests without a session.
-        (Era::Legacy, wrapped, 1),
+        (Era::Legacy, wrapped),
     ] {
         let minutes = minutes_until_timeout(&bed, McpEndpoint::Aggregate, era, params).await;
-        assert_eq!(minutes, expected);
+        assert_eq!(minutes, 10);
     }
 }
 

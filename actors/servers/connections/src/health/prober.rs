@@ -240,6 +240,7 @@ impl Prober {
     fn answered(&mut self, answer: ProbeSuccess) -> Arc<HealthReport> {
         let sight = match &answer.rejection {
             Some(_) => ProbeObservation::Rejected,
+            None if answer.blocking_call.is_some() => ProbeObservation::Blocked,
             None => ProbeObservation::Answered {
                 latency: answer.latency,
             },
@@ -272,6 +273,14 @@ impl Prober {
             report.capabilities = capabilities(&answer.info);
             report.transport = answer.transport.map(str::to_owned);
             report.crashes = answer.info.process.crashes;
+            report.hung_at = answer.info.process.hung_at;
+            report.blocking_call = answer.blocking_call.map(|mut call| {
+                // A caller can send any text as the name of a tool.
+                let is_listed =
+                    |tool: &str| report.tool_names.lines().any(|name| name == tool.to_lowercase());
+                call.tool = call.tool.filter(|tool| is_listed(tool));
+                call
+            });
             if let Some(names) = answer.tool_names {
                 let lost_at = report.tools_lost_at.unwrap_or(now);
                 report.tools_lost_at = (names.is_empty() && had_tools).then_some(lost_at);
@@ -305,6 +314,7 @@ impl Prober {
         self.ground.board.update(&self.name, probe, |report| {
             report.status = status;
             report.starting = starting;
+            report.blocking_call = None;
             report.last_probe = Some(now);
             report.failures_in_a_row = failures;
             // An open circuit is only the effect of the failure that is reported already.

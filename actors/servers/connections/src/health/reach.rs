@@ -9,13 +9,14 @@ use troupe_outbound::UpstreamError;
 use troupe_outbound::http_error::rejection;
 use troupe_protocol::error::Code;
 use troupe_protocol::failure::Failure;
+use troupe_protocol::health::BlockingCall;
 use troupe_protocol::jsonrpc::{ErrorObject, RawReply, code as jsonrpc_code};
 use troupe_protocol::mcp::{Era, ListKind, method};
 use troupe_protocol::server::{Audience, ServerName};
 use troupe_protocol::upstream::{StartProgress, UpstreamInfo, UpstreamState};
 use troupe_runtime::Deadline;
 
-use crate::upstream::{BUSY_RESULT, CallOptions, UpstreamHandle, UpstreamsHandle};
+use crate::upstream::{BusyState, CallOptions, UpstreamHandle, UpstreamsHandle};
 
 /// When Troupe has suspended a process for so long during a probe, the node answers for it.
 const SUSPENDED_MAX: Duration = Duration::from_millis(200);
@@ -27,6 +28,7 @@ pub struct ProbeSuccess {
     pub latency: Duration,
     /// Whether the node has answered for a process that works on a call, or that it has suspended.
     pub is_busy: bool,
+    pub blocking_call: Option<BlockingCall>,
     /// The server's description of itself.
     pub info: Arc<UpstreamInfo>,
     /// The names of its tools; nothing when the server did not list them.
@@ -158,6 +160,7 @@ async fn probe(
         () = suspended_for_long => Ok(ProbeSuccess {
             latency: Duration::ZERO,
             is_busy: true,
+            blocking_call: None,
             info: server.info(),
             tool_names: None,
             transport: server.other_transport(),
@@ -187,9 +190,11 @@ async fn exchange(server: &UpstreamHandle, deadline: Deadline) -> Result<ProbeSu
         answered = timed(method) => answered?,
         Ok(answered) = listed, if info.era == Era::Legacy => answered,
     };
+    let busy = BusyState::read(&reply);
     let mut answer = ProbeSuccess {
         latency,
-        is_busy: matches!(&reply, RawReply::Result(result) if result.get() == BUSY_RESULT),
+        is_busy: busy.is_some(),
+        blocking_call: busy.and_then(|busy| busy.blocking_call),
         tool_names: None,
         transport: server.other_transport(),
         rejection: rejection_in(method, &reply),

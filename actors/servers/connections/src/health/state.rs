@@ -39,6 +39,8 @@ pub(crate) enum ProbeObservation {
     Failed {
         is_lasting: bool,
     },
+    /// Other people's calls wait behind a call of a silent process.
+    Blocked,
     /// The connection was lost.
     Lost,
 }
@@ -86,7 +88,7 @@ impl StatusEvaluator {
         match sight {
             ProbeObservation::Answered { .. } | ProbeObservation::Rejected => self.was_lasting = false,
             ProbeObservation::Failed { is_lasting } => self.was_lasting = is_lasting,
-            ProbeObservation::Starting | ProbeObservation::Lost => {}
+            ProbeObservation::Starting | ProbeObservation::Blocked | ProbeObservation::Lost => {}
         }
         self.status
     }
@@ -111,6 +113,10 @@ impl StatusEvaluator {
                 self.slow = 0;
             }
             ProbeObservation::Starting => {}
+            ProbeObservation::Blocked => {
+                self.failures = 0;
+                self.quick = 0;
+            }
         }
     }
 
@@ -118,7 +124,7 @@ impl StatusEvaluator {
         use HealthStatus::{Degraded, Disabled, Offline, Online, Testing};
         match (self.status, sight) {
             (Disabled, _) => Disabled,
-            (_, ProbeObservation::Rejected) => Degraded,
+            (_, ProbeObservation::Rejected | ProbeObservation::Blocked) => Degraded,
             (_, ProbeObservation::Failed { is_lasting: true }) => Offline,
             (Testing, ProbeObservation::Answered { .. }) => Online,
             (Testing, ProbeObservation::Starting | ProbeObservation::Lost) => Testing,

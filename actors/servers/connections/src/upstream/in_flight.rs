@@ -10,6 +10,7 @@
 //! - `deferred`: notifications for callers without a call in flight; `held`: questions that may belong to several
 //!   callers
 //! - `timeout`: when a call times out; `options`: what a caller says about its request
+//! - `silence`: which call a silent server works on
 //! - `questions`: requests of a server during a call; `roots`: the roots of a client with its own connection
 
 use std::collections::BTreeSet;
@@ -38,6 +39,7 @@ use deferred::DeferredMessages;
 use held::HeldQuestions;
 use questions::QuestionsTo;
 use roots::RootsState;
+use silence::{Silence, UnansweredCall};
 use troupe_runtime::{FastMap, Timers};
 
 mod attribution;
@@ -46,6 +48,7 @@ mod held;
 pub(super) mod options;
 pub(super) mod questions;
 pub(super) mod roots;
+mod silence;
 mod timeout;
 
 pub use attribution::CallerId;
@@ -147,8 +150,8 @@ pub(in crate::upstream) struct CallTable {
     has_tasks: AtomicBool,
     /// Whether the server is one process for all clients, which is told of capabilities that a caller may lack.
     has_one_process: AtomicBool,
-    /// Whether a call has ended without a response since the server's last one.
-    is_silent: AtomicBool,
+    /// Locked after the entries, or alone.
+    silence: Mutex<Silence>,
     calls_max: AtomicUsize,
     begun: AtomicU64,
     /// For the timeouts of calls.
@@ -176,7 +179,7 @@ impl CallTable {
             held: HeldQuestions::default(),
             has_tasks: AtomicBool::new(false),
             has_one_process: AtomicBool::new(false),
-            is_silent: AtomicBool::new(false),
+            silence: Mutex::default(),
             calls_max: AtomicUsize::new(calls_max),
             begun: AtomicU64::new(0),
             timers: Timers::default(),
@@ -306,9 +309,7 @@ impl CallTable {
             entry.is_answered = true;
             entry.answer.take()
         });
-        if self.is_silent.load(Ordering::Relaxed) {
-            self.is_silent.store(false, Ordering::Relaxed);
-        }
+        self.silence.lock().responded(Instant::now());
         if awaited.is_none() {
             self.abandoned.lock().answered(id);
         }
@@ -327,6 +328,7 @@ impl CallTable {
         };
         // After the calls in flight, since a call may be abandoned meanwhile.
         self.abandoned.lock().connection_lost(connection);
+        self.silence.lock().connection_lost(connection);
         for AwaitedCall { sender, sent, .. } in waiting {
             let failure = if sent {
                 TransportFailure::Lost(reason.clone().into())
@@ -388,7 +390,8 @@ impl CallTable {
 
     /// Whether the server has a caller's call, and nothing shows that it hangs.
     pub fn is_busy(&self) -> bool {
-        !self.is_silent.load(Ordering::Relaxed) && self.entries.lock().values().any(CallEntry::is_at_server)
+        let is_silent = self.silence.lock().has_abandoned_call();
+        !is_silent && self.entries.lock().values().any(CallEntry::is_at_server)
     }
 
     /// Number of calls that the server is processing.
@@ -446,9 +449,9 @@ impl Drop for OpenCall {
         }
         if let Some(awaited) = &entry.answer
             && awaited.sent
-            && entry.is_of_caller()
+            && let Some(unanswered) = UnansweredCall::of(&entry)
         {
-            self.table.is_silent.store(true, Ordering::Relaxed);
+            self.table.silence.lock().abandon(unanswered);
             // Before the entries are released: a response that arrives now would not find the call.
             let mut abandoned = self.table.abandoned.lock();
             let principal = entry.call.principal.clone();

@@ -62,7 +62,7 @@ pub use in_flight::questions::{QuestionsTo, ServerQuestion};
 pub use lifecycle::without_account::CONNECT_TOOL;
 pub use params::{Envelope, Params};
 pub use pool::token_exchange::TokenExchange;
-pub(crate) use pooled_server::busy::BUSY_RESULT;
+pub(crate) use pooled_server::busy::BusyState;
 pub use processes::process_tree::mapped_inodes;
 pub use processes::{HomeManager, ServerProcesses};
 pub use retry::is_idempotent;

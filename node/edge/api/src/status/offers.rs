@@ -80,6 +80,7 @@ pub(crate) fn offer_without_tools(state: &ApiState, entry: &ServerEntry) -> Acti
         // The shared connection of personal accounts has none of their tools and credentials.
         if !offer.has_personal_accounts {
             offer.tools_lost_at = report.tools_lost_at;
+            offer.blocking_call.clone_from(&report.blocking_call);
             offer.crashes = report.crashes;
         }
         // The error of a lost connection has no code.

@@ -128,6 +128,7 @@ impl ProbeTransport for WorldReach {
                         rejection: matches!(fate, Fate::Rejects).then_some(rejection),
                         latency: Duration::from_millis(ms),
                         is_busy: false,
+                        blocking_call: None,
                         info: Arc::new(UpstreamInfo {
                             era: Era::Legacy,
                             protocol_version: "2025-11-25".into(),

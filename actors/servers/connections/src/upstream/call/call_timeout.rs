@@ -12,8 +12,10 @@ use crate::upstream::long;
 use crate::upstream::transport::endpoint::{CALL_TIMEOUT_MS_DEFAULT, UpstreamSettings};
 use troupe_protocol::mcp::frame;
 
-/// Agents wait for builds, tests and queries that report no progress.
-const AGENT_TIMEOUT_MS: u64 = 600_000;
+/// The `cluster.toml` of release 0.6 states this value, which meant ten minutes for MCP clients.
+const CALL_TIMEOUT_MS_OF_0_6: u64 = 60_000;
+/// The wait for what does no caller's work at a server, such as a start or a list.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 impl UpstreamsHandle {
     /// The timeouts of requests to this server.
@@ -21,36 +23,12 @@ impl UpstreamsHandle {
         self.call_timeout_of(self.connection_pool.servers.call_timeout(server, &|| None))
     }
 
-    /// The timeouts of this request: a tool can have its own.
+    /// The timeouts of this request. Takes the first that exists: the tool's, the server's, that of long calls, the node's.
     pub fn request_timeout(
         &self,
         server: &ServerName,
         method: &str,
         params: Option<&RawValue>,
-    ) -> CallTimeout {
-        self.resolve_timeout(server, method, params, None)
-    }
-
-    /// The timeouts of this request of an MCP client, whose calls of registered servers' tools have a longer default.
-    pub fn mcp_client_timeout(
-        &self,
-        server: &ServerName,
-        method: &str,
-        params: Option<&RawValue>,
-    ) -> CallTimeout {
-        let pool = &self.connection_pool;
-        let is_longer = method == method::TOOLS_CALL && !server.is_builtin();
-        let default = is_longer.then(|| agent_timeout(&pool.settings));
-        self.resolve_timeout(server, method, params, default)
-    }
-
-    /// Takes the first timeout that exists: the tool's, the server's, that of long calls, `default`, the node's.
-    fn resolve_timeout(
-        &self,
-        server: &ServerName,
-        method: &str,
-        params: Option<&RawValue>,
-        default: Option<Duration>,
     ) -> CallTimeout {
         let tool = || match method {
             method::TOOLS_CALL => frame::name_of(method, params).map(String::from),
@@ -62,6 +40,8 @@ impl UpstreamsHandle {
             is_long.then_some(long::TIMEOUT)
         };
         let own = servers.call_timeout(server, &tool).or_else(of_long_call);
+        let is_tool_of_server = method == method::TOOLS_CALL && !server.is_builtin();
+        let default = is_tool_of_server.then(|| tool_call_timeout(&self.connection_pool.settings));
         let timeout = self.call_timeout_of(own.or(default));
         // These built-in tools are silent while they wait. Each call of a script has its own timeout.
         let waits = server.is_builtin() && matches!(tool().as_deref(), Some(names::RUN_SCRIPT | names::WAIT));
@@ -79,7 +59,7 @@ impl UpstreamsHandle {
     /// The timeouts of a call with this timeout, or with the default.
     pub fn call_timeout_of(&self, timeout: Option<Duration>) -> CallTimeout {
         let settings = &self.connection_pool.settings;
-        let idle = timeout.unwrap_or(Duration::from_millis(settings.call_timeout_ms));
+        let idle = timeout.or(chosen_timeout(settings)).unwrap_or(REQUEST_TIMEOUT);
         CallTimeout {
             idle,
             total: idle.max(Duration::from_millis(settings.call_duration_ms_max)),
@@ -87,15 +67,16 @@ impl UpstreamsHandle {
     }
 }
 
-/// The default timeout of an MCP client's tool call at a server with the defaults for agents. It yields to both
-/// settings with which an administrator limits calls.
-fn agent_timeout(settings: &UpstreamSettings) -> Duration {
-    // The shipped `cluster.toml` states every default, so only another value is a choice.
-    if settings.call_timeout_ms != CALL_TIMEOUT_MS_DEFAULT {
-        return Duration::from_millis(settings.call_timeout_ms);
-    }
-    let allowed_ms = settings.call_duration_ms_max.max(settings.call_timeout_ms);
-    Duration::from_millis(AGENT_TIMEOUT_MS.min(allowed_ms))
+/// The shipped `cluster.toml` states every default, so only another value is a choice.
+fn chosen_timeout(settings: &UpstreamSettings) -> Option<Duration> {
+    let is_default = [CALL_TIMEOUT_MS_DEFAULT, CALL_TIMEOUT_MS_OF_0_6].contains(&settings.call_timeout_ms);
+    (!is_default).then_some(Duration::from_millis(settings.call_timeout_ms))
+}
+
+/// The node's timeout of a tool call. The default yields to both settings with which an administrator limits calls.
+fn tool_call_timeout(settings: &UpstreamSettings) -> Duration {
+    let allowed = Duration::from_millis(settings.call_duration_ms_max).max(REQUEST_TIMEOUT);
+    chosen_timeout(settings).unwrap_or(Duration::from_millis(CALL_TIMEOUT_MS_DEFAULT).min(allowed))
 }
 
 #[cfg(test)]
@@ -103,8 +84,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_timeout_of_agents_yields_to_the_settings_of_the_node() {
+    fn the_timeout_of_tool_calls_yields_to_the_settings_of_the_node() {
         for (call_timeout_ms, call_duration_ms_max, expected_s) in [
+            (600_000, 3_600_000, 600),
+            (600_000, 120_000, 120),
             (60_000, 3_600_000, 600),
             (30_000, 3_600_000, 30),
             (900_000, 3_600_000, 900),
@@ -116,7 +99,7 @@ mod tests {
                 call_duration_ms_max,
                 ..UpstreamSettings::default()
             };
-            assert_eq!(agent_timeout(&settings).as_secs(), expected_s);
+            assert_eq!(tool_call_timeout(&settings).as_secs(), expected_s);
         }
     }
 }

@@ -4,6 +4,7 @@
 //! supervisor: one broken server must not end the others, or the node.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::sync::broadcast;
@@ -13,6 +14,7 @@ use troupe_outbound::UpstreamError;
 use troupe_protocol::error::Code;
 use troupe_protocol::mcp::ListKind;
 use troupe_protocol::observe::ExitReason;
+use troupe_protocol::time::Timestamp;
 use troupe_runtime::{Actor, ActorError, Context, Deadline, clock};
 
 use super::crashes::CrashCounter;
@@ -46,6 +48,7 @@ pub(in crate::upstream) struct UpstreamActor {
     /// The current attempt to connect, or the last one.
     attempt: Option<AbortHandle>,
     hang_watch: Option<AbortHandle>,
+    hung_at: Option<Timestamp>,
     last_error: Option<UpstreamError>,
     crashes: CrashCounter,
 }
@@ -69,6 +72,7 @@ impl UpstreamActor {
             lifecycle,
             attempt: None,
             hang_watch: None,
+            hung_at: None,
             last_error: None,
             crashes: CrashCounter::default(),
         }
@@ -169,6 +173,7 @@ impl UpstreamActor {
             return;
         }
         Arc::make_mut(&mut connection.info).process.crashes = self.crashes.restarted(clock::now());
+        Arc::make_mut(&mut connection.info).process.hung_at = self.hung_at;
         let connection = Arc::new(connection);
         let info = Arc::clone(&connection.info);
         *self.pooled_server.handshake.era.lock() = Some(info.era);
@@ -341,7 +346,10 @@ impl UpstreamActor {
                     let todo = self.lifecycle.reconfigured();
                     return self.carry_out(todo, ctx);
                 }
-                if current.is_process() && !self.pooled_server.processes.were_just_killed() {
+                if current.connection_context.is_hung.load(Ordering::Acquire) {
+                    self.hung_at = Some(clock::now());
+                    self.pooled_server.session.process_hung();
+                } else if current.is_process() && !self.pooled_server.processes.were_just_killed() {
                     self.crashes.crashed(clock::now());
                 }
                 let reason = Box::new(reason.map_server_text(|text| self.pooled_server.masked_text(text)));

@@ -155,7 +155,16 @@ impl PooledServer {
         {
             return Ok(self.session.after_call_in_session(connection, call, reply?).await);
         }
-        reply
+        match outgoing.caller {
+            Some(caller) if method == method::TOOLS_CALL && self.is_stateful_process() => {
+                Ok(self.session.after_unnamed_call(caller, reply?))
+            }
+            _ => reply,
+        }
+    }
+
+    fn is_stateful_process(&self) -> bool {
+        self.config.is_process() && !self.config.options.lock().is_stateless()
     }
 
     /// `None` if the server keeps nothing of this request that its caller could lose.

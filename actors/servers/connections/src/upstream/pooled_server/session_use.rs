@@ -2,7 +2,7 @@
 //! only notices that it is new to a client.
 
 use std::borrow::Cow;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -96,6 +96,10 @@ struct UseState {
     end: Option<SessionEnd>,
     /// Spares the calls of these clients the store.
     clients: HashMap<u64, KnownClient>,
+    /// The callers with neither a window nor a session that the process has answered. The store knows nothing of them.
+    unnamed_callers: HashSet<CallerId>,
+    /// Those of them that have not learnt yet that Troupe has ended their process.
+    callers_to_tell: HashSet<CallerId>,
 }
 
 impl UseState {
@@ -298,6 +302,30 @@ impl SessionUse {
             NEW_SESSION_NOTICE
         };
         with_notice(reply, notice.to_owned())
+    }
+
+    /// Troupe has ended the process for its silence.
+    pub(in crate::upstream) fn process_hung(&self) {
+        let mut state = self.state.lock();
+        let callers = std::mem::take(&mut state.unnamed_callers);
+        let room = CLIENTS_MAX.saturating_sub(state.callers_to_tell.len());
+        state.callers_to_tell.extend(callers.into_iter().take(room));
+    }
+
+    /// As [`Self::after_call_in_session`], for a caller at a process who has neither a window nor a session.
+    pub(in crate::upstream) fn after_unnamed_call(&self, caller: CallerId, reply: RawReply) -> RawReply {
+        let mut state = self.state.lock();
+        if state.unnamed_callers.len() < CLIENTS_MAX {
+            state.unnamed_callers.insert(caller);
+        }
+        let has_notice = state.callers_to_tell.contains(&caller)
+            && matches!(&reply, RawReply::Result(result) if !wants_input(result));
+        if !has_notice {
+            return reply;
+        }
+        state.callers_to_tell.remove(&caller);
+        drop(state);
+        with_notice(reply, NEW_PROCESS_NOTICE.to_owned())
     }
 
     /// The session with this ID, if it is time to store it.

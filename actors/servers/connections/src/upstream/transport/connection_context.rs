@@ -64,6 +64,8 @@ pub(in crate::upstream) struct ConnectionContext {
     pub abandoned: Notify,
     /// Set by each response and each report of progress.
     pub has_responded: AtomicBool,
+    /// Whether Troupe has ended the process for its silence.
+    pub is_hung: AtomicBool,
     /// Whether the server has got data of a caller.
     pub has_had_calls: AtomicBool,
     pub suspensions: Mutex<Suspensions>,
@@ -98,6 +100,7 @@ impl ConnectionContext {
             abandoned: Notify::new(),
             has_had_calls: AtomicBool::new(false),
             has_responded: AtomicBool::new(false),
+            is_hung: AtomicBool::new(false),
             suspensions: Mutex::default(),
             forbidden: ForbiddenRequests::default(),
             on_notice,

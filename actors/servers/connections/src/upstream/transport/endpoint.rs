@@ -226,8 +226,10 @@ impl UpstreamSettings {
     }
 }
 
-/// The default of the setting `upstream.call_timeout_ms`.
-pub(in crate::upstream) const CALL_TIMEOUT_MS_DEFAULT: u64 = 60_000;
+/// The default of the setting `upstream.call_timeout_ms`. Callers wait for builds, tests and queries that report no progress.
+pub(in crate::upstream) const CALL_TIMEOUT_MS_DEFAULT: u64 = 600_000;
+/// The default of the setting `upstream.hang_timeout_ms`.
+pub(in crate::upstream) const HANG_TIMEOUT_MS_DEFAULT: u64 = 30_000;
 
 impl Default for UpstreamSettings {
     fn default() -> Self {
@@ -239,7 +241,7 @@ impl Default for UpstreamSettings {
             start_timeout_ms: 60_000,
             probe_timeout_ms: 3_000,
             stop_timeout_ms: 2_000,
-            hang_timeout_ms: Some(30_000),
+            hang_timeout_ms: Some(HANG_TIMEOUT_MS_DEFAULT),
             restart_wait_ms_max: 15_000,
             backoff_ms_max: 30_000,
             list_age_ms_max: 300_000,
