@@ -180,6 +180,7 @@ pub fn upstreams(
         },
         orphan_guard: orphan_guard(data),
         installations: Arc::new(Installations::new(data)),
+        start_queue: Arc::default(),
         package_locks: Some(Arc::new(package_locks)),
         library_age_min: Duration::from_hours(24 * settings.library_age_days_min.get()),
         stored_lists: Some(Arc::new(stored_lists)),

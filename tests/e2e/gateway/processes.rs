@@ -154,6 +154,21 @@ async fn a_warning_names_the_call_behind_which_other_people_wait() {
 }
 
 #[tokio::test]
+async fn servers_that_never_start_keep_no_other_from_its_turn() {
+    let node = Node::start().await;
+    for number in 0..16 {
+        let new = json!({ "name": format!("silent-{number}"), "command": "sleep", "args": ["600"] });
+        node.api.post("/api/v1/servers", &new).await.ok();
+    }
+    let began = std::time::Instant::now();
+    node.add_server("one", &["python3", SERIAL].map(str::to_owned))
+        .await;
+    work(&node, "one", 0).await;
+    // The others would keep their turns until the start timeout of a minute.
+    assert!(began.elapsed() < PATIENCE / 2, "{:?}", began.elapsed());
+}
+
+#[tokio::test]
 async fn an_import_keeps_the_paths_and_the_choice_of_tools() {
     let node = Node::start().await;
     let project = node.scratch().join("my project");

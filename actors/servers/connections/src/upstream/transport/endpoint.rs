@@ -11,6 +11,7 @@ use troupe_adapters::grpc;
 use troupe_adapters::openapi::OpenApiAccess;
 use troupe_protocol::server::Transport;
 
+use super::start_queue::StartQueue;
 use crate::upstream::session::StoredSessions;
 use crate::upstream::stored_lists::StoredLists;
 use troupe_logins::BearerToken;
@@ -201,6 +202,8 @@ pub struct UpstreamSettings {
     pub orphan_guard: Option<Arc<OrphanGuard>>,
     /// The installations of packages on this node.
     pub installations: Arc<Installations>,
+    /// The starts of processes on this node.
+    pub start_queue: Arc<StartQueue>,
     /// Without them, no server starts in a sandbox.
     pub server_files: Option<Arc<ServerFiles>>,
     /// Without them, each node resolves the versions of packages by itself.
@@ -251,6 +254,7 @@ impl Default for UpstreamSettings {
             process_limits: ProcessLimits::default(),
             orphan_guard: None,
             installations: Arc::default(),
+            start_queue: Arc::default(),
             server_files: None,
             package_locks: None,
             library_age_min: std::time::Duration::ZERO,

@@ -7,6 +7,7 @@
 //! - `dependencies`: what opening a connection needs; `resolution`: secrets and tokens in place of their references
 //! - `credentials`: keeps a server's credentials out of its errors and notifications
 //! - `startup`: progress and timeout of a start; `web_server`: detects programs that are web servers instead of MCP servers
+//! - `start_queue`: starts of processes take turns
 //! - `roots`: gives a server its client's roots
 //! - `builtin`: servers that are part of the node
 //! - `dormant`: stands in for an idle process; `suspension`: for how long a process was suspended
@@ -25,6 +26,7 @@ pub(super) mod http;
 pub(super) mod incoming;
 pub(super) mod resolution;
 pub(super) mod roots;
+pub(super) mod start_queue;
 pub(super) mod startup;
 pub(super) mod stdio;
 pub(super) mod suspension;

@@ -1,20 +1,22 @@
 //! A server's start: its progress and its timeout.
 //!
 //! Package tools such as `npx`, `uvx` and `docker` install a server before they start it. They leave the input of
-//! their process to the server, so the start timeout begins when the server has read its first request.
+//! their process to the server, so the start timeout begins when the server has read its first request. The wait for a
+//! turn to start does not count.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::sync::{OwnedSemaphorePermit, watch};
-use tokio::time::{sleep, timeout};
+use tokio::sync::{Notify, OwnedSemaphorePermit, watch};
+use tokio::time::{Instant, sleep, timeout};
 use troupe_outbound::programs::installs_packages;
 use troupe_protocol::failure::{Failure, FailureCause, FailureRemedy};
 use troupe_protocol::server::Transport;
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::StartStep;
 
+use super::start_queue::{StartQueue, StartTurn, until_turn_is_over};
 use troupe_packages::installations::Installations;
 use troupe_processes::single_process::SingleProcess;
 
@@ -57,6 +59,9 @@ pub(in crate::upstream) struct Startup {
     listens: watch::Sender<bool>,
     on_step: OnStep,
     installation: Mutex<Option<Installation>>,
+    is_queued: watch::Sender<bool>,
+    turn: Mutex<Option<StartTurn>>,
+    turn_begun: Notify,
 }
 
 /// An installation in progress.
@@ -88,6 +93,9 @@ impl Startup {
             listens: watch::Sender::new(false),
             on_step,
             installation: Mutex::default(),
+            is_queued: watch::Sender::new(false),
+            turn: Mutex::default(),
+            turn_begun: Notify::new(),
         }
     }
 
@@ -99,11 +107,53 @@ impl Startup {
 
     /// Waits for a start to end; `None` if it times out.
     pub async fn within_timeout<T>(&self, start: impl Future<Output = T>) -> Option<T> {
-        tokio::select! {
+        let started = tokio::select! {
             biased;
             started = start => Some(started),
             () = self.timed_out() => None,
             () = self.timed_out_as_web_server() => None,
+            () = self.end_turns() => None,
+        };
+        self.turn.lock().take();
+        started
+    }
+
+    /// Waits until the process may start. Installations have a limit of their own. Starts that name no person count as one person's.
+    pub async fn take_turn(&self, queue: &Arc<StartQueue>, person: Option<&str>) {
+        let has_permit = |installation: &Installation| installation.permit.is_some();
+        let installs = self.installation.lock().as_ref().is_some_and(has_permit);
+        if installs {
+            return;
+        }
+        self.turn.lock().take();
+        self.is_queued.send_replace(true);
+        let turn = queue.wait_for_turn(person.unwrap_or_default()).await;
+        *self.turn.lock() = Some(turn);
+        self.is_queued.send_replace(false);
+        self.turn_begun.notify_one();
+    }
+
+    /// Never resolves: one start may need several processes.
+    async fn end_turns(&self) {
+        loop {
+            self.turn_begun.notified().await;
+            until_turn_is_over(&self.single_process).await;
+            self.turn.lock().take();
+        }
+    }
+
+    /// Sleeps for this long, not counting the waits for a turn.
+    async fn elapse(&self, mut left: Duration) {
+        let mut is_queued = self.is_queued.subscribe();
+        loop {
+            // The sender outlives this future, so neither wait fails.
+            let _ = is_queued.wait_for(|is_queued| !*is_queued).await;
+            let began = Instant::now();
+            let queued = is_queued.wait_for(|is_queued| *is_queued);
+            if timeout(left, queued).await.is_err() {
+                return;
+            }
+            left = left.saturating_sub(began.elapsed());
         }
     }
 
@@ -112,12 +162,16 @@ impl Startup {
         // The sender outlives this future, so neither wait fails.
         let _ = steps.wait_for(|step| *step != StartStep::WaitingToInstall).await;
         if let StartTimeout::Default(_) = self.timeout {
-            let installed = steps.wait_for(|step| *step == StartStep::Starting);
-            if timeout(INSTALLATION_TIMEOUT, installed).await.is_err() {
-                return;
+            let installed = async {
+                let _ = steps.wait_for(|step| *step == StartStep::Starting).await;
+            };
+            tokio::select! {
+                biased;
+                () = installed => {}
+                () = self.elapse(INSTALLATION_TIMEOUT) => return,
             }
         }
-        sleep(self.timeout.duration()).await;
+        self.elapse(self.timeout.duration()).await;
     }
 
     async fn timed_out_as_web_server(&self) {
@@ -219,8 +273,6 @@ mod tests {
     #![allow(clippy::unwrap_used)]
     use std::collections::BTreeMap;
 
-    use tokio::time::Instant;
-
     use super::*;
 
     const DEFAULT: StartTimeout = StartTimeout::Default(Duration::from_secs(60));
@@ -251,11 +303,35 @@ mod tests {
             duration_of(&startup, std::future::pending()).await,
             Duration::from_secs(60)
         );
-        assert!(
-            startup
-                .timeout_reason()
-                .starts_with("the server was not ready within 60000 ms. ")
-        );
+        assert!(matches!(
+            startup.timeout_failure().cause,
+            FailureCause::StartTimeout {
+                timeout_ms: 60_000,
+                is_installing: false
+            }
+        ));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_wait_for_a_turn_does_not_count_and_a_start_that_never_ends_passes_its_turn_on() {
+        let queue = Arc::new(StartQueue::new(1));
+        let earlier = queue.wait_for_turn("ada").await;
+        let (startup, _) = startup("server", DEFAULT);
+        let starting = async {
+            sleep(Duration::from_secs(10)).await;
+            startup.take_turn(&queue, Some("bob")).await;
+            std::future::pending().await
+        };
+        let next = async {
+            sleep(Duration::from_secs(110)).await;
+            drop(earlier);
+            timeout(Duration::from_secs(6), queue.wait_for_turn("cid"))
+                .await
+                .is_ok()
+        };
+        let (duration, has_turn) = tokio::join!(duration_of(&startup, starting), next);
+        assert_eq!(duration, Duration::from_secs(160));
+        assert!(has_turn);
     }
 
     #[tokio::test(start_paused = true)]
@@ -281,11 +357,13 @@ mod tests {
             std::future::pending().await
         };
         assert_eq!(duration_of(&second, updating).await, INSTALLATION_TIMEOUT);
-        assert!(
-            second
-                .timeout_reason()
-                .starts_with("the packages were not installed within 600000 ms. ")
-        );
+        assert!(matches!(
+            second.timeout_failure().cause,
+            FailureCause::StartTimeout {
+                timeout_ms: 600_000,
+                is_installing: true
+            }
+        ));
         assert_eq!(*steps.lock(), [StartStep::Starting]);
     }
 
@@ -300,7 +378,7 @@ mod tests {
             std::future::pending().await
         };
         assert_eq!(duration_of(&startup, starting).await, Duration::from_secs(35));
-        assert!(startup.timeout_reason().contains("register its URL"));
+        assert!(matches!(startup.timeout_failure().cause, FailureCause::NotStdio));
         assert_eq!(
             *steps.lock(),
             [StartStep::InstallingPackages, StartStep::Starting]

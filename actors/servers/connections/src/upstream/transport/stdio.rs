@@ -119,6 +119,8 @@ impl StdioLink {
         };
         let bundle = bundled.as_ref().map(|bundled| bundled.folder.as_str());
         let cwd = cwd.as_deref().or(bundle);
+        let person = dependencies.identity.person();
+        startup.take_turn(&settings.start_queue, person).await;
         connection_context.log.begin_phase(&format!("starting {command}"));
         let line = CommandLine {
             command,
