@@ -72,7 +72,11 @@ impl Day {
         let proxy = Nginx::start_round_robin(port, &nodes).await?;
         let url = format!("http://127.0.0.1:{port}");
 
-        cluster.nodes[0].cli(&["user", "add", "ada"]).await.ok();
+        // Commands without the sandbox get only the roots of administrators.
+        cluster.nodes[0]
+            .cli(&["user", "add", "ada", "--role", "admin"])
+            .await
+            .ok();
         let added = cluster.nodes[0].cli(&["key", "add", "laptop", "--user", "ada"]);
         let key = added.await.ok().trim().to_owned();
         let direct_home = new_folder(folder.path(), "direct");

@@ -65,6 +65,30 @@ async fn the_filesystem_server_works_in_the_project_of_each_window() {
 }
 
 #[tokio::test]
+async fn the_roots_of_a_user_do_not_replace_the_folder_of_a_command_without_the_sandbox() {
+    let node = Node::start().await;
+    let given = create_project(&node, "given");
+    let Some(command) = parts::filesystem(&given) else {
+        return;
+    };
+    node.add_server_with("files", PER_SESSION, &command).await;
+    node.cli(&["user", "add", "ada"]).await.ok();
+    node.cli(&["access", "allow", "everyone", "files"]).await.ok();
+    let key = node.cli(&["key", "add", "laptop", "--user", "ada"]).await.ok();
+    for (name, era) in [("shop", Era::Modern), ("blog", Era::Legacy)] {
+        let mut options = WindowOptions::new(&node, era);
+        options.arguments.pop();
+        options.arguments.push(key.trim().to_owned());
+        options.root = create_project(&node, name);
+        let mut window = options.open().await;
+        wait_allowed_folder(&mut window, &given).await;
+        window.change_root(&node.scratch()).await;
+        wait_allowed_folder(&mut window, &given).await;
+        assert!(!window.has_sent_roots, "{name}");
+    }
+}
+
+#[tokio::test]
 async fn windows_share_the_home_of_their_person_which_outlasts_them() {
     let node = Node::start().await;
     let options = ["--sandbox", "--sharing", "per_session"];

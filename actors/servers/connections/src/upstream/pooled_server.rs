@@ -8,7 +8,7 @@
 //! - here: the state of the link; `requests`: a request over it; `trace_step`: that request in traces
 //! - parts with their own data: `config`, `phase`, `placement`, `handshake`, `activity`, `files`, `subscriptions`, `log_level`, `lists`,
 //!   `circuit`, `session_use`
-//! - procedures: `busy`, `idle_stop`, `newer_era`, `refusals`
+//! - procedures: `busy`, `idle_stop`, `newer_era`, `refusals`, `user_roots`
 //! - `messages`: to its actor; `news`: to other nodes
 
 use std::collections::HashSet;
@@ -81,6 +81,7 @@ mod requests;
 pub(super) mod session_use;
 mod subscriptions;
 mod trace_step;
+mod user_roots;
 
 pub(in crate::upstream) use trace_step::{outcome_of, traced};
 

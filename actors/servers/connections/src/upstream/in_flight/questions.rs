@@ -63,6 +63,12 @@ impl QuestionsTo {
         Self { screen, ..self }
     }
 
+    /// The same receiver, for a client that is not asked for its roots.
+    pub(in crate::upstream) fn without_roots(self) -> Self {
+        let profile = self.profile.without_roots();
+        Self { profile, ..self }
+    }
+
     /// Returns the receiver of the questions that arrive after the client has left.
     pub(in crate::upstream) fn keep_for_later(&mut self) -> mpsc::Receiver<ServerQuestion> {
         let (later, questions) = mpsc::channel(QUESTIONS_WAITING_MAX);

@@ -18,7 +18,7 @@ use troupe_policy::{CALLS, is_server_error};
 use troupe_protocol::error::Code;
 use troupe_protocol::failure::Failure;
 use troupe_protocol::jsonrpc::{ErrorObject, RawReply};
-use troupe_protocol::mcp::{ClientCapabilities, ListKind, code as mcp_code, method};
+use troupe_protocol::mcp::{ClientCapabilities, Era, ListKind, code as mcp_code, method};
 use troupe_runtime::trace::export::AttributeValue;
 use troupe_runtime::{Deadline, boxed, trace};
 
@@ -27,9 +27,10 @@ use super::files::CallAtProcess;
 use super::messages::UpstreamMessage;
 use super::session_use::CallInSession;
 use super::trace_step::traced;
-use super::{PooledServer, as_login, busy, lists, log_level, millis, refusals};
+use super::{PooledServer, as_login, busy, lists, log_level, millis, refusals, user_roots};
 use crate::upstream::failure::TransportFailure;
 use crate::upstream::in_flight::options::CallOptions;
+use crate::upstream::in_flight::questions::QuestionsTo;
 use crate::upstream::in_flight::{CallerId, NewCall, ProgressTo};
 use crate::upstream::params::Envelope;
 use crate::upstream::retry;
@@ -92,6 +93,7 @@ impl PooledServer {
             timeout: options.timeout,
             deadline: options.deadline,
             precedes_move: options.precedes_move,
+            withholds_roots: self.withholds_roots_of(options.principal.as_deref()),
         };
         // The key of a session's connection does not name the principal.
         if self.connection_key.identity.is_one_client()
@@ -109,7 +111,7 @@ impl PooledServer {
                 sender,
                 log_level: log_level::log_level_for(self, options.log_level),
             }),
-            questions: options.questions,
+            questions: self.questions_for(&outgoing, options.questions),
             long_call: options.long_call,
         };
         if let Some(caller) = outgoing.caller
@@ -161,6 +163,14 @@ impl PooledServer {
             }
             _ => reply,
         }
+    }
+
+    /// A process of several clients gets the roots of none anyway.
+    fn questions_for(&self, outgoing: &OutgoingRequest<'_>, to: Option<QuestionsTo>) -> Option<QuestionsTo> {
+        if outgoing.withholds_roots && self.calls.roots.is_some() {
+            return to.map(QuestionsTo::without_roots);
+        }
+        to
     }
 
     fn is_stateful_process(&self) -> bool {
@@ -329,7 +339,9 @@ impl PooledServer {
                     Err(error) => return (CallOutcome::Nothing, Err(error)),
                 }
             }
-            if let Some(roots) = &self.calls.roots {
+            if let Some(roots) = &self.calls.roots
+                && !outgoing.withholds_roots
+            {
                 // Boxed: few calls need it, and it would make the future of every call larger.
                 let giving: BoxFuture<'_, bool> = Box::pin(give_roots(roots, &connection, &self.calls));
                 if !giving.await
@@ -352,12 +364,13 @@ impl PooledServer {
                 id,
             };
             let caller = self.caller_headers(&connection, id, method);
+            let emptied = outgoing.params_without_roots(connection.info.era);
             let call = TransportCall {
                 caller: caller.as_deref(),
                 id,
                 method,
                 name: outgoing.name,
-                params: outgoing.params,
+                params: emptied.as_deref().or(outgoing.params),
                 client: outgoing.client,
                 wants_progress: outgoing.wants_progress,
                 mirrors: mirrors.map(Vec::as_slice),
@@ -552,11 +565,21 @@ struct OutgoingRequest<'a> {
     deadline: Deadline,
     /// See [`CallOptions::precedes_move`].
     precedes_move: bool,
+    /// See [`user_roots`].
+    withholds_roots: bool,
     /// Gets the connection that has answered, which may have ended since.
     answered_over: Option<OnceLock<Arc<Connection>>>,
 }
 
 impl OutgoingRequest<'_> {
+    /// `None` if the parameters are sent as they are.
+    fn params_without_roots(&self, era: Era) -> Option<Box<RawValue>> {
+        if !self.withholds_roots || era != Era::Modern {
+            return None;
+        }
+        user_roots::without_roots_in_input(self.params?)
+    }
+
     fn tool(&self) -> Option<&str> {
         if self.method == method::TOOLS_CALL {
             self.name
