@@ -511,6 +511,12 @@ impl Actor for ConnectionStarter {
                 reply.send(self.ensure(name, connection_key, ctx).await);
             }
             StarterMessage::EndIdle => self.end_idle(ctx),
+            StarterMessage::StopIdle(idle) => {
+                let current = self.connection_pool.find(&idle.name, &idle.connection_key);
+                if current.is_some_and(|current| Arc::ptr_eq(&current, &idle)) && !idle.idle_for().is_zero() {
+                    self.stop_dedicated(&idle, ctx);
+                }
+            }
             StarterMessage::SessionEnded(identity) => {
                 let dedicated = self.connection_pool.dedicated.load_full();
                 let own = dedicated

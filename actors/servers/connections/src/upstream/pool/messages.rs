@@ -35,6 +35,8 @@ pub(in crate::upstream) enum StarterMessage {
     SecretsChanged(SecretChange),
     /// Dedicated connections may have become idle.
     EndIdle,
+    /// The node needs the memory of this dedicated connection's process.
+    StopIdle(Arc<PooledServer>),
     /// A session with its own connections has ended.
     SessionEnded(ConnectionIdentity),
     /// Servers may have moved to this node. Those that were in use are started.
