@@ -4,7 +4,7 @@ use serde_json::json;
 use troupe_tests::cluster::{SETTLED_WITHIN, notes};
 use troupe_tests::ledger::Ledger;
 use troupe_tests::mcp::Era;
-use troupe_tests::window::Window;
+use troupe_tests::window::{Window, WindowOptions};
 use troupe_tests::{Cluster, Node, NodeOptions, eventually, process};
 
 use super::workbench::{PER_SESSION, Workbench, add, assert_told, serve_url};
@@ -107,6 +107,28 @@ async fn the_idlest_process_ends_at_the_limit_and_its_window_is_told() {
     assert_eq!(add(&mut oldest, "own", "c").await, "a b c");
     assert_told(&add(&mut idlest, "own", "x").await, "x");
     assert_eq!(add(&mut idlest, "own", "y").await, "x y");
+}
+
+#[tokio::test]
+async fn the_windows_of_one_person_do_not_displace_the_process_of_another() {
+    let Some(workbench) = Workbench::new() else { return };
+    let options = NodeOptions::default().environment("TROUPE_UPSTREAM_CONNECTIONS_PER_SERVER_MAX", "2");
+    let node = options.start().await;
+    node.add_server_with("own", PER_SESSION, &workbench.command).await;
+    node.cli(&["user", "add", "bob", "--role", "admin"]).await.ok();
+    let key = node.cli(&["key", "add", "laptop", "--user", "bob"]).await.ok();
+    let mut options = WindowOptions::new(&node, Era::Modern);
+    options.arguments.pop();
+    options.arguments.push(key.trim().to_owned());
+    let mut of_bob = options.open().await;
+    add(&mut of_bob, "own", "a").await;
+
+    let mut first = Window::open(&node, Era::Modern).await;
+    let process_of_first = read_pid(&mut first, "own__id").await;
+    let mut second = Window::open(&node, Era::Modern).await;
+    assert_eq!(add(&mut second, "own", "n").await, "n");
+    wait_exit(process_of_first).await;
+    assert_eq!(add(&mut of_bob, "own", "b").await, "a b");
 }
 
 async fn open_call_and_close(window_count: usize) {

@@ -2,6 +2,7 @@
 //!
 //! # Layout
 //! - `starter`: the actor that starts and stops the others, on demand and as the registry changes
+//! - `displacement`: which connection makes room at the limit
 //! - `actor`: the actor of one server, which connects and reconnects; `state` decides when; `attempt`: one attempt
 //! - `connect`, `era`, `greeting`: connecting, protocol detection and handshake; `trial`: a test before a server is registered
 //! - `without_account`: what stands in for a server that needs an account
@@ -11,6 +12,7 @@ pub(super) mod actor;
 mod attempt;
 pub(super) mod connect;
 mod crashes;
+mod displacement;
 pub(super) mod era;
 pub(super) mod greeting;
 pub(super) mod hang;

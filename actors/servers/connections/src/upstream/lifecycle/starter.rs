@@ -15,8 +15,9 @@ use troupe_protocol::server::{Audience, ServerName, Transport};
 use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, Mailbox, OpaqueArc, StartChildError};
 
 use super::actor::UpstreamActor;
+use super::displacement::{self, HeldConnection};
 use super::without_account::may_have_login;
-use crate::upstream::connection_key::{ConnectionIdentity, ConnectionKey, address_of};
+use crate::upstream::connection_key::{ConnectionIdentity, ConnectionKey, FOR_LISTS, address_of};
 use crate::upstream::events::UpstreamEvent;
 use crate::upstream::pool::UpstreamConnectionPool;
 use crate::upstream::pool::list_news::keep_lists;
@@ -100,7 +101,7 @@ impl ConnectionStarter {
         })
     }
 
-    /// Makes room for another dedicated connection to a server: closes the one with the longest idle time.
+    /// Makes room for another dedicated connection to a server: closes the one that [`displacement`] chooses.
     fn make_room(
         &self,
         name: &ServerName,
@@ -119,13 +120,19 @@ impl ConnectionStarter {
         if dedicated.len() < connections_max {
             return Ok(());
         }
-        let idle = dedicated
-            .iter()
-            .filter(|pooled_server| !pooled_server.idle_for().is_zero());
         let open_sessions = self.connection_pool.open_sessions();
-        let longest_idle =
-            idle.max_by_key(|idle| (!idle.activity.is_used_by(&open_sessions), idle.idle_for()));
-        let Some(longest_idle) = longest_idle else {
+        let held: Vec<HeldConnection<'_>> = dedicated
+            .iter()
+            .map(|other| HeldConnection {
+                // The key of a session's connection does not name the principal.
+                person: other.log.owner(),
+                idle_for: other.idle_for(),
+                has_open_client: other.activity.is_used_by(&open_sessions),
+            })
+            .collect();
+        let newcomer = connection_key.identity.person();
+        let chosen = displacement::choose(&held, newcomer.filter(|person| *person != FOR_LISTS));
+        let Some(displaced) = chosen.and_then(|position| dedicated.get(position)) else {
             let server = name.clone();
             return Err(if is_shared {
                 UpstreamError::Overloaded {
@@ -142,14 +149,14 @@ impl ConnectionStarter {
                 }
             });
         };
-        if !is_shared && longest_idle.activity.is_used_by(&open_sessions) {
+        if !is_shared && displaced.activity.is_used_by(&open_sessions) {
             tracing::warn!(
                 server = %name,
-                "the idle connection of an open MCP session or window was closed to make room; raise \
+                "the connection of an open MCP session or window was closed to make room; raise \
                  upstream.connections_per_server_max"
             );
         }
-        self.stop_dedicated(longest_idle, ctx);
+        self.stop_dedicated(displaced, ctx);
         Ok(())
     }
 
