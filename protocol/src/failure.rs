@@ -60,6 +60,12 @@ pub enum FailureCause {
     Connection { description: String },
     /// The process has ended, or has closed its pipes.
     ProcessEnded { description: String },
+    /// Troupe has ended the process, because it exceeded the server's memory limit, or was the largest on a full node.
+    OutOfMemory {
+        used_bytes: u64,
+        limit_bytes: u64,
+        is_limit_of_node: bool,
+    },
     /// The server, or the installation of its packages, took too long.
     StartTimeout { timeout_ms: u64, is_installing: bool },
     /// The program listens on a port instead.
@@ -143,7 +149,7 @@ pub enum FailureRemedy {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct FailureDetails {
     /// Kind of the cause: `http_error`, `redirect`, `rejected`, `handshake_rejected`, `connection`, `process_ended`,
-    /// `start_timeout`, `not_stdio`, `command_not_found`, `command_refused`, `installation`, `sandbox`,
+    /// `out_of_memory`, `start_timeout`, `not_stdio`, `command_not_found`, `command_refused`, `installation`, `sandbox`,
     /// `hosts_not_enforceable`, `node_away`, `other` or `unknown`. Later releases can add kinds.
     pub cause: String,
     /// HTTP status with which the server answered.

@@ -5,6 +5,7 @@
 //! - [`manifest`]: the official `server.json` (schema 2025-12-11), unknown fields kept
 //! - [`operation`]: our part: is it enabled, how is it reached, which secrets does it use
 //! - [`placement`]: the nodes of a process; `passed_headers`: the headers of clients that a server may get
+//! - [`usage`]: the memory and processor time of processes
 //! - [`grpc`]: gRPC services and their descriptors
 //! - [`audience`]: how much of an entry a person sees
 //! - `hidden_args`: command lines without the credentials in them
@@ -32,6 +33,7 @@ mod passed_headers;
 pub mod placement;
 pub mod recipe;
 pub mod register;
+pub mod usage;
 pub mod validate;
 
 use std::sync::Arc;
@@ -59,6 +61,7 @@ pub use register::{
     RejectedImport, ServerPatch,
 };
 pub use sandbox::{Restriction, Sandbox, SandboxChange, SandboxSupport};
+pub use usage::{ServerUsage, memory_in_words};
 pub use validate::{Fault, FieldError};
 
 use crate::time::Timestamp;

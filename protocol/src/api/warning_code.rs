@@ -130,6 +130,8 @@ warning_codes! {
         "The mailbox of an actor is filling up.";
     MemberDown = "member_down",
         "A node of the cluster is unreachable, or has given up its work because of a failed disk or link.";
+    MemoryAlmostUsed = "memory_almost_used",
+        "A node and its servers use three quarters of the memory of its container or machine.";
     MessageWaiting = "message_waiting",
         "The oldest message in the mailbox of an actor has waited for a long time.";
     ModelAbsent = "model_absent",
@@ -162,6 +164,8 @@ warning_codes! {
         "The process of a server keeps ending, although Troupe has not stopped it.";
     ServerFilesLocal = "server_files_local",
         "A server has local files, and answers without them when it moves to another node.";
+    ServerMemory = "server_memory",
+        "A server's process has grown a lot, or Troupe has ended it for its memory within the last hour.";
     ServerMisplaced = "server_misplaced",
         "No node matches a server's `--on`, or the server runs on a node that does not match.";
     ServerStays = "server_stays",

@@ -5,6 +5,7 @@ use std::fmt::{self, Write as _};
 use super::{Failure, FailureCause, FailureDetails, FailureRemedy, ProcessOutput};
 use crate::api::{Remedy, RemedyAction};
 use crate::sandbox::NODE_REMEDIES;
+use crate::server::memory_in_words;
 
 // Release 0.6 finds the parts of a sentence by these words, and so does `sentence::read`.
 pub(super) const OUTPUT_AFTER_CALLS: &str = " (last output, after calls: ";
@@ -87,6 +88,20 @@ impl Failure {
             FailureCause::Connection { description }
             | FailureCause::ProcessEnded { description }
             | FailureCause::Other { description } => f.write_str(description)?,
+            FailureCause::OutOfMemory {
+                used_bytes,
+                limit_bytes,
+                is_limit_of_node,
+            } => {
+                let used = memory_in_words(*used_bytes);
+                let limit = memory_in_words(*limit_bytes);
+                write!(f, "Troupe ended the process at {used} of memory, because ")?;
+                if *is_limit_of_node {
+                    write!(f, "it was the largest when the node's {limit} were almost used")?;
+                } else {
+                    write!(f, "the server's limit is {limit}")?;
+                }
+            }
             FailureCause::StartTimeout {
                 timeout_ms,
                 is_installing: true,

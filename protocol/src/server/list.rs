@@ -109,6 +109,9 @@ pub struct ServerDetail {
     pub proposed_permissions: Option<super::Sandbox>,
     /// Nodes of a server that is a process; absent until it has one. Only operators and administrators see them.
     pub placement: Option<ServerPlacement>,
+    /// What the processes of a command use on all nodes; absent in the response to a change. Only operators and administrators
+    /// see it.
+    pub usage: Option<super::ServerUsage>,
     /// What callers share, and the option that changes it; absent once someone has set `sharing`.
     pub sharing_note: Option<String>,
     /// Whom the server serves, besides those whom its allow rules name.

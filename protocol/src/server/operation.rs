@@ -91,6 +91,8 @@ pub struct Operation {
     pub stateless: bool,
     /// Number of processes of a stateless server, each on another node. Default: 1.
     pub replicas: Option<u32>,
+    /// Memory in bytes above which a process is restarted. Default: only the node has a limit.
+    pub memory_bytes_max: Option<u64>,
     /// Whether files that Troupe cannot carry bind the server to its node. True for every command that has `has_agent_defaults`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stays_with_files: bool,

@@ -104,6 +104,8 @@ pub struct NewServer {
     pub stateless: Option<bool>,
     /// Number of processes of a stateless command, each on another node: 1 to 64. Default: 1.
     pub replicas: Option<u32>,
+    /// Memory in bytes above which a process of a command is restarted: at least 10000000. Default: only the node has a limit.
+    pub memory_bytes_max: Option<u64>,
     /// Entry of a catalogue from which the server was installed, as in an export. Requires that version's `manifest`.
     pub origin: Option<Box<Origin>>,
 }
@@ -228,6 +230,8 @@ pub struct ServerPatch {
     pub stateless: Option<bool>,
     /// Number of processes of a stateless command, each on another node: 1 to 64.
     pub replicas: Option<u32>,
+    /// Memory in bytes above which a process of a command is restarted: at least 10000000, or 0 for no limit of its own.
+    pub memory_bytes_max: Option<u64>,
 }
 
 impl ServerPatch {

@@ -26,6 +26,7 @@ mod placement;
 mod private_reads;
 mod rebalance;
 mod replicas;
+mod server_memory;
 mod server_sessions;
 mod slow_checks;
 mod stalls;

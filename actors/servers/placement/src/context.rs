@@ -23,6 +23,7 @@ use troupe_store::{RecordBatch, ReplicatedTree, Store, retry_on_conflict};
 
 use crate::copies::state::CopyState;
 use crate::error::PlacementError;
+use crate::memory::UsageLedger;
 use crate::needs::{HomesInUse, ServerRequirements};
 use crate::record::{FilesRecord, open_trees};
 
@@ -55,6 +56,7 @@ pub(crate) struct PlacementContext {
     pub copying: Semaphore,
     pub installing: Semaphore,
     pub balance_note: Mutex<Option<BalanceNote>>,
+    pub usage: Mutex<UsageLedger>,
 }
 
 /// The last note on the balance. Cached, because it takes a request to each node.
@@ -103,6 +105,7 @@ impl PlacementContext {
             copying: Semaphore::new(COPIES_MAX),
             installing: Semaphore::new(INSTALLATIONS_MAX),
             balance_note: Mutex::default(),
+            usage: Mutex::default(),
             parts,
         }
     }

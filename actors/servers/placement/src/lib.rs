@@ -11,6 +11,7 @@
 //! - `needs`: what a server asks of its nodes; `record`: who has its files; `plan`: the decisions. All pure
 //! - `planner`: the leader's loop; `reconciler`: each node's loop; `moves`: planned moves; `rebalance`: which of them spread the servers
 //! - `migration`: today's defaults for servers of earlier formats, on the nodes that have their files
+//! - `memory`: what the processes use, and the limits on their memory
 //! - `wire`: what nodes ask each other; `peers`: their answers
 //! - `home`: private home folders: copied, taken over, set aside, backed up; `copies`: what such a copy consists of
 //! - `report`: what people see; `context`: what all of these use; `parts`: how they reach each other; `error`
@@ -21,6 +22,7 @@ mod context;
 mod copies;
 mod error;
 mod home;
+mod memory;
 mod migration;
 mod moves;
 mod needs;
@@ -34,6 +36,7 @@ mod record;
 mod report;
 mod wire;
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 use std::time::SystemTime;
@@ -42,7 +45,7 @@ use troupe_blobs::BlobOwner;
 use troupe_connections::upstream::HomeManager;
 use troupe_policy::data_owner::{DataOwner, LocalErasure, MaintenanceStep, ResidualData, failed};
 use troupe_protocol::api::Warning;
-use troupe_protocol::server::{ServerEntry, ServerMove, ServerName, ServerPlacement};
+use troupe_protocol::server::{ServerEntry, ServerMove, ServerName, ServerPlacement, ServerUsage};
 use troupe_runtime::blocking;
 use troupe_runtime::{
     Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox, NoMessage, System, boxed_future,
@@ -96,6 +99,28 @@ impl PlacementHandle {
     /// The servers that wait for a node, or whose files are at risk.
     pub fn warnings(&self) -> Vec<Warning> {
         self.0.reporter().warnings()
+    }
+
+    /// What a server's processes use on all its nodes; `None` unless it is a process with a placement.
+    #[boxed_future]
+    pub async fn usage(&self, name: &ServerName) -> Option<ServerUsage> {
+        memory::usage(&self.0, name).await
+    }
+
+    /// What each enabled command uses on this node.
+    pub fn local_usage(&self) -> BTreeMap<ServerName, ServerUsage> {
+        memory::usage_of_all_here(&self.0)
+    }
+
+    /// The memory that this node and its servers may use, if the system tells.
+    pub fn memory_limit_bytes(&self) -> Option<u64> {
+        memory::limit_bytes_here(&self.0)
+    }
+
+    /// The servers that take too much memory, and the nodes that have too little. Asks all nodes.
+    #[boxed_future]
+    pub async fn memory_warnings(&self) -> Vec<Warning> {
+        memory::warnings(&self.0).await
     }
 
     /// Makes a node the home of a server, and returns when the server runs there.
@@ -247,6 +272,8 @@ impl Actor for PlacementActor {
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
         peers::serve(&self.0);
+        memory::serve(&self.0);
+        ctx.spawn_untraced("watch the memory of servers", memory::run(Arc::clone(&self.0)));
         ctx.spawn_untraced("place servers", planner::run(Arc::clone(&self.0)));
         ctx.spawn_untraced("look after servers", reconciler::run(Arc::clone(&self.0)));
         ctx.spawn_untraced("migrate servers", migration::run(Arc::clone(&self.0)));

@@ -139,6 +139,7 @@ impl RegistryView {
             cannot_allow_hosts: false,
             proposed_permissions: None,
             placement: None,
+            usage: None,
             access: None,
             sharing_note: None,
             sharing_effect: None,

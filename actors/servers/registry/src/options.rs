@@ -25,6 +25,7 @@ pub(crate) fn of_new(new: &NewServer) -> ServerPatch {
         idle_stop_ms: new.idle_stop_ms,
         stateless: new.stateless,
         replicas: new.replicas,
+        memory_bytes_max: new.memory_bytes_max,
         token_audience: new.token_audience.clone(),
         tool_timeouts_ms: new.tool_timeouts_ms.clone(),
         tool_answer_within_ms: new.tool_answer_within_ms.clone(),

@@ -1,6 +1,7 @@
-//! The settings that say on which nodes a process may run, and in which generation of MCP a server is called.
+//! The settings that say on which nodes a process may run and with how much memory, and in which generation of MCP a server is called.
 //! Which node runs it is decided by `troupe_placement`.
 
+use troupe_outbound::programs::container_tool;
 use troupe_protocol::cluster::LABEL_BYTES_MAX;
 use troupe_protocol::server::{McpGeneration, Operation, ServerPatch, Transport};
 use troupe_protocol::text::shortened;
@@ -8,6 +9,8 @@ use troupe_protocol::text::shortened;
 use super::error::RegistryError;
 
 const REPLICAS_MAX: u32 = 64;
+/// A smaller limit has the wrong unit.
+const MEMORY_BYTES_MIN: u64 = 10_000_000;
 
 /// The settings in a request. Absent ones keep their values.
 #[derive(Debug)]
@@ -15,6 +18,7 @@ pub(crate) struct PlacementSettings {
     on: Option<String>,
     stateless: Option<bool>,
     replicas: Option<u32>,
+    memory_bytes_max: Option<u64>,
     generation: Option<McpGeneration>,
 }
 
@@ -24,6 +28,7 @@ impl PlacementSettings {
             on: patch.on.clone(),
             stateless: patch.stateless,
             replicas: patch.replicas,
+            memory_bytes_max: patch.memory_bytes_max,
             generation: patch.generation,
         }
     }
@@ -34,6 +39,8 @@ impl PlacementSettings {
             Some("on")
         } else if self.stateless == Some(true) {
             Some("stateless")
+        } else if self.memory_bytes_max.is_some_and(|bytes| bytes > 0) {
+            Some("memory_bytes_max")
         } else {
             self.replicas.filter(|count| *count != 1).map(|_| "replicas")
         }
@@ -78,8 +85,30 @@ impl PlacementSettings {
             );
             return Err(RegistryError::field("replicas", detail));
         }
-        Ok(())
+        if let Some(bytes) = self.memory_bytes_max {
+            operation.memory_bytes_max = (bytes > 0).then_some(bytes);
+        }
+        check_memory_limit(operation)
     }
+}
+
+fn check_memory_limit(operation: &Operation) -> Result<(), RegistryError> {
+    let Some(bytes) = operation.memory_bytes_max else {
+        return Ok(());
+    };
+    if bytes < MEMORY_BYTES_MIN {
+        let detail = format!("is {bytes}; allowed: at least {MEMORY_BYTES_MIN} (10 MB), or 0 for no limit");
+        return Err(RegistryError::field("memory_bytes_max", detail));
+    }
+    if let Some(Transport::Stdio { command, args, .. }) = &operation.transport
+        && let Some(tool) = container_tool(command, args)
+    {
+        let detail = format!(
+            "cannot limit {tool}, whose containers Troupe cannot measure; use --memory none, and give the limit to `{tool} run`"
+        );
+        return Err(RegistryError::field("memory_bytes_max", detail));
+    }
+    Ok(())
 }
 
 fn is_described(operation: &Operation) -> bool {
@@ -117,6 +146,7 @@ pub(crate) fn follow_transport(operation: &mut Operation, stored: Option<&Operat
         operation.on = None;
         operation.stateless = false;
         operation.replicas = None;
+        operation.memory_bytes_max = None;
         operation
             .generation
             .take_if(|generation| *generation == McpGeneration::Auto);
@@ -153,6 +183,20 @@ mod tests {
         let none = settings(json!({ "on": "", "stateless": false, "replicas": 1 }));
         none.apply(&mut operation).unwrap();
         assert_eq!(operation, process());
+    }
+
+    #[test]
+    fn only_a_command_that_can_be_measured_gets_a_memory_limit() {
+        let limit = |bytes: u64| settings(json!({ "memory_bytes_max": bytes }));
+        let mut operation = process();
+        limit(MEMORY_BYTES_MIN).apply(&mut operation).unwrap();
+        assert_eq!(operation.memory_bytes_max, Some(MEMORY_BYTES_MIN));
+        limit(0).apply(&mut operation).unwrap();
+        assert_eq!(operation, process());
+        assert!(limit(512).apply(&mut process()).is_err());
+        assert!(limit(MEMORY_BYTES_MIN).apply(&mut Operation::default()).is_err());
+        operation.transport = from_value(json!({ "type": "stdio", "command": "docker" })).unwrap();
+        assert!(limit(MEMORY_BYTES_MIN).apply(&mut operation).is_err());
     }
 
     #[test]

@@ -126,6 +126,7 @@ impl RegistryDraft {
             on: operation.on,
             stateless: operation.stateless.then_some(true),
             replicas: operation.replicas,
+            memory_bytes_max: operation.memory_bytes_max,
             origin: operation
                 .origin
                 .filter(|origin| origin.installed.version == manifest.version),

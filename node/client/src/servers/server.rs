@@ -11,6 +11,7 @@ pub(super) mod installed;
 mod local_files;
 pub(super) mod log;
 pub(super) mod login;
+mod memory;
 mod openapi_document;
 mod placement;
 pub(super) mod process;
@@ -449,6 +450,7 @@ impl AddArgs {
             stateless: self.placement.is_stateless(),
             on: self.placement.on,
             replicas: self.placement.replicas,
+            memory_bytes_max: self.placement.memory,
             ..NewServer::default()
         })
     }

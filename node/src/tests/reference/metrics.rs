@@ -74,6 +74,10 @@ async fn the_page_has_every_metric() {
     let server = json!({ "name": "offline", "url": format!("http://{}/healthz", first.host) });
     let added = first.post("/api/v1/servers", server.to_string()).await;
     assert_eq!(added.status, StatusCode::CREATED, "{}", added.text);
+    // So has a command without a process.
+    let command = json!({ "name": "absent", "command": "no-such-program" });
+    let added = first.post("/api/v1/servers", command.to_string()).await;
+    assert_eq!(added.status, StatusCode::CREATED, "{}", added.text);
     let second = node_with_all_parts(&first, folder.path()).await;
     let called = second
         .post("/api/v1/servers/troupe/tools/current_time/call", "{}")

@@ -52,7 +52,8 @@ mod watch;
 pub use account::{AccountKey, is_secret_of_owner};
 pub use call::handle::windows::WindowEvent;
 pub use call::handle::{
-    ConnectionTest, HomeProcesses, OwnProblem, PathUse, UpstreamHandle, UpstreamsHandle, WeakUpstreams,
+    ConnectionTest, HomeProcesses, LocalProcess, OwnProblem, PathUse, UpstreamHandle, UpstreamsHandle,
+    WeakUpstreams,
 };
 pub use connection_key::{ConnectionOwner, FOR_LISTS, OnBehalfOf};
 pub use events::UpstreamEvent;
@@ -63,7 +64,9 @@ pub use lifecycle::without_account::CONNECT_TOOL;
 pub use params::{Envelope, Params};
 pub use pool::token_exchange::TokenExchange;
 pub(crate) use pooled_server::busy::BusyState;
+pub use processes::node_memory::NodeMemory;
 pub use processes::process_tree::mapped_inodes;
+pub use processes::usage::TreeUsage;
 pub use processes::{HomeManager, ServerProcesses};
 pub use retry::is_idempotent;
 pub use session::StoredSessions;

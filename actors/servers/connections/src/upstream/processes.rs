@@ -3,10 +3,13 @@
 //! # Layout
 //! - `disk_writes`: evidence that a process has written files; `process_tree`: what the system tells about a process
 //! - `running_calls`: the moments between calls, for copies of files
+//! - `usage`: the memory and processor time of a process; `node_memory`: the limit for all of them
 
 pub(super) mod disk_writes;
+pub(super) mod node_memory;
 pub(super) mod process_tree;
 pub(super) mod running_calls;
+pub(super) mod usage;
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};

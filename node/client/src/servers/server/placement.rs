@@ -33,6 +33,11 @@ pub struct PlacementArgs {
     /// Number of processes, each on another node: 1 to 64. More than 1 needs --stateless.
     #[arg(long, value_name = "N", help_heading = headings::PLACEMENT)]
     pub replicas: Option<u32>,
+    /// Restart a process that uses more memory than this, such as 500MB or 2GiB; `none` removes the limit (Linux).
+    ///
+    /// The limit applies to each process with all that it has started. The server loses what it keeps in memory.
+    #[arg(long, value_name = "SIZE", value_parser = super::memory::limit_bytes, help_heading = headings::PLACEMENT)]
+    pub memory: Option<u64>,
 }
 
 impl PlacementArgs {

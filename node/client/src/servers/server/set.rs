@@ -195,6 +195,7 @@ impl SetArgs {
             stateless: self.placement.is_stateless(),
             on: self.placement.on,
             replicas: self.placement.replicas,
+            memory_bytes_max: self.placement.memory,
             ..ServerPatch::default()
         }
     }

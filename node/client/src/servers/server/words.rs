@@ -9,7 +9,7 @@ use troupe_protocol::{
     text::escaped,
 };
 
-use super::{placement, status_name};
+use super::{memory, placement, status_name};
 use crate::output::{Table, ago, duration, in_one_line, or_dash, shortened};
 
 fn state_of(server: &ServerSummary) -> &'static str {
@@ -76,6 +76,9 @@ pub fn describe_detail(detail: ServerDetail) -> String {
     );
     line("pass headers", operation.pass_headers.join(", "));
     for (label, value) in placement::lines(operation, detail.placement.as_ref()) {
+        line(label, value);
+    }
+    for (label, value) in memory::lines(detail.usage, operation.memory_bytes_max) {
         line(label, value);
     }
     line("serves", or_dash(detail.access.map(|access| access.describe())));

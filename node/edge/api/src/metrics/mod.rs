@@ -82,6 +82,7 @@ pub async fn gather(state: &ApiState) -> Vec<MetricFamily> {
     storage::add(&mut figures, state, &status);
     capacity(&mut figures, state);
     servers(&mut figures, state);
+    server_usage(&mut figures, state);
     warnings(&mut figures, state, &status.warnings).await;
     calls::add(&mut figures, &state.upstreams.gate().meter().figures());
     endpoints(&mut figures, state);
@@ -208,6 +209,38 @@ fn servers(figures: &mut MetricsBuilder, state: &ApiState) {
             Some(HealthStatus::Offline) => up.add(label("server", &server.name), false),
             Some(HealthStatus::Testing | HealthStatus::Disabled) | None => {}
         }
+    }
+}
+
+/// What cannot be measured has no series.
+fn server_usage(figures: &mut MetricsBuilder, state: &ApiState) {
+    let usages = state.placement.local_usage();
+    let memory = figures.family(
+        MetricKind::Gauge,
+        "troupe_server_memory_bytes",
+        "Memory of a server's processes on this node, with shared pages counted once and without cached files",
+    );
+    for (server, usage) in &usages {
+        if let Some(bytes) = usage.memory_bytes {
+            memory.add(label("server", server), bytes);
+        }
+    }
+    let time = figures.family(
+        MetricKind::Counter,
+        "troupe_server_cpu_seconds",
+        "CPU time of a server's processes on this node",
+    );
+    for (server, usage) in &usages {
+        if let Some(ms) = usage.cpu_ms {
+            time.add(label("server", server), ms as f64 / 1e3);
+        }
+    }
+    if let Some(bytes) = state.placement.memory_limit_bytes() {
+        figures.gauge(
+            "troupe_memory_limit_bytes",
+            "Memory for this node and its servers: the limit of its container, or else that of the machine",
+            bytes,
+        );
     }
 }
 

@@ -72,7 +72,12 @@ async fn show_status(State(state): State<ApiState>, caller: Caller) -> Json<Node
 pub(crate) async fn warnings_for(state: &ApiState, principal: &Principal) -> Vec<Attention> {
     let mut warnings = findings::warnings(state, principal).await;
     warnings.extend(descendant_keys::warnings(state, principal).await);
-    let (settings, balance) = tokio::join!(settings::warning(state), state.placement.balance_note());
+    let (settings, balance, memory) = tokio::join!(
+        settings::warning(state),
+        state.placement.balance_note(),
+        state.placement.memory_warnings()
+    );
+    warnings.extend(memory);
     warnings.extend(settings);
     warnings.extend(balance);
     warnings.extend(confinement::warnings(state).await);

@@ -7,6 +7,7 @@
 //! - `requests`: notifications and headers; `lists`, `stored_lists`, `instructions`: what servers offer
 //! - `sessions`, `windows`: the events of clients
 //! - `parts`: the way to the other jobs, which are `logins`, `placement`, `preparation`, `trials` and `sandboxes`
+//! - `local_process`: one process of a server, for the limits on memory
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -38,6 +39,7 @@ mod error_message;
 pub(crate) mod guarded;
 mod instructions;
 mod lists;
+mod local_process;
 pub(crate) mod logins;
 mod notices;
 mod parts;
@@ -56,6 +58,7 @@ pub(crate) mod trials;
 pub(in crate::upstream) mod windows;
 
 pub(in crate::upstream) use error_message::cause_of_unsent;
+pub use local_process::LocalProcess;
 pub use placement::HomeProcesses;
 pub(in crate::upstream) use server::CallTarget;
 pub use server::{OwnProblem, UpstreamHandle};

@@ -12,6 +12,7 @@ use tokio::task::AbortHandle;
 use tokio::time::Instant;
 use troupe_outbound::UpstreamError;
 use troupe_protocol::error::Code;
+use troupe_protocol::failure::FailureCause;
 use troupe_protocol::mcp::ListKind;
 use troupe_protocol::observe::ExitReason;
 use troupe_protocol::time::Timestamp;
@@ -348,7 +349,9 @@ impl UpstreamActor {
                 }
                 if current.connection_context.is_hung.load(Ordering::Acquire) {
                     self.hung_at = Some(clock::now());
-                    self.pooled_server.session.process_hung();
+                    self.pooled_server.session.process_ended_by_node();
+                } else if matches!(reason.cause, FailureCause::OutOfMemory { .. }) {
+                    self.pooled_server.session.process_ended_by_node();
                 } else if current.is_process() && !self.pooled_server.processes.were_just_killed() {
                     self.crashes.crashed(clock::now());
                 }

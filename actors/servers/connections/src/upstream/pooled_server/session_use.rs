@@ -304,8 +304,8 @@ impl SessionUse {
         with_notice(reply, notice.to_owned())
     }
 
-    /// Troupe has ended the process for its silence.
-    pub(in crate::upstream) fn process_hung(&self) {
+    /// Troupe has ended the process for its silence or its memory.
+    pub(in crate::upstream) fn process_ended_by_node(&self) {
         let mut state = self.state.lock();
         let callers = std::mem::take(&mut state.unnamed_callers);
         let room = CLIENTS_MAX.saturating_sub(state.callers_to_tell.len());

@@ -6,9 +6,14 @@ const PROCESSES_MAX: usize = 256;
 
 /// The process, followed by its descendants.
 pub fn with_descendants(process: u32) -> Vec<u32> {
+    with_descendants_up_to(process, PROCESSES_MAX)
+}
+
+/// The same, until the list has at least this length.
+pub fn with_descendants_up_to(process: u32, processes_max: usize) -> Vec<u32> {
     let mut tree = vec![process];
     let mut next = 0;
-    while next < tree.len() && tree.len() < PROCESSES_MAX {
+    while next < tree.len() && tree.len() < processes_max {
         tree.extend(children_of(tree[next]));
         next += 1;
     }

@@ -217,10 +217,10 @@ pub struct UpstreamSettings {
 }
 
 impl UpstreamSettings {
-    /// Maximum number of connections from this node to a server for single principals or sessions. A process costs far more than a
-    /// connection over the network.
+    /// Maximum number of connections from this node to a server for single principals or sessions. Memory limits the processes,
+    /// unless the node cannot measure them.
     pub(in crate::upstream) fn connections_max(&self, transport: &Transport) -> usize {
-        let default = if crate::upstream::transport::endpoint::is_process(transport) {
+        let default = if is_process(transport) && !crate::upstream::processes::usage::can_measure(transport) {
             64
         } else {
             4_096

@@ -9,6 +9,7 @@ use troupe_edge::{ApiResult, Caller};
 use troupe_protocol::cluster::{LinkState, Membership, Role};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::observe::{ActorReport, ActorStatus};
+use troupe_protocol::server::ServerUsage;
 use troupe_protocol::time::Timestamp;
 use utoipa::ToSchema;
 
@@ -52,6 +53,8 @@ struct MapNodeReport {
     links: Vec<MapLink>,
     /// Number of connections or processes that serve one person, window or session, by server.
     personal_connections: BTreeMap<String, u32>,
+    /// What the servers with a process on the node use there, by server; `null` for a node of release 0.6.
+    usage: Option<BTreeMap<String, ServerUsage>>,
     /// Number of actors that do no work for callers.
     internal_actors: u32,
     /// Number of these that are suspended, restarting, draining or behind with their messages.
@@ -131,7 +134,12 @@ pub(super) async fn show_map(
 }
 
 fn own_report(state: &ApiState) -> MapNodeReport {
-    let mut report = MapNodeReport::default();
+    let usages = state.placement.local_usage().into_iter();
+    let running = usages.filter(|(_, usage)| usage.processes != Some(0));
+    let mut report = MapNodeReport {
+        usage: Some(running.map(|(name, usage)| (name.to_string(), usage)).collect()),
+        ..MapNodeReport::default()
+    };
     for link in state.cluster.links().into_iter().flat_map(|links| links.status()) {
         report.links.push(MapLink {
             node: link.node,

@@ -119,6 +119,7 @@ pub async fn detail(state: &ApiState) -> Option<ServerDetail> {
         cannot_allow_hosts: false,
         proposed_permissions: None,
         placement: None,
+        usage: None,
         access: None,
         sharing_note: None,
         sharing_effect: None,

@@ -92,7 +92,11 @@ pub(super) async fn show_server(
         state.registry.linearized_view(state.work_deadline()).await?;
     }
     let name = shown(&state, &caller, &name).await?;
-    Ok(Json(detail_of(&state, &name, &caller).await?))
+    let mut detail = detail_of(&state, &name, &caller).await?;
+    if caller.principal.may(Role::Operator) {
+        detail.usage = state.placement.usage(&name).await;
+    }
+    Ok(Json(detail))
 }
 
 pub(super) async fn detail_of(
