@@ -113,6 +113,7 @@ impl PeerResponder<'_> {
             });
         }
         checks.log_late_ones();
+        let memory = self.context.usage.lock().pressure();
         let mut reports = Vec::with_capacity(servers.len());
         for ((name, _), findings) in servers.iter().zip(found) {
             reports.push(findings.map(|findings| {
@@ -124,6 +125,7 @@ impl PeerResponder<'_> {
                         && self.may_have_started(name),
                     is_idle: self.context.upstreams.local_servers().is_idle_here(name),
                     has_home_folder: findings.has_home_folder,
+                    memory,
                 }
             }));
         }

@@ -3,6 +3,8 @@
 //! A plan takes one step. The server of a node that is down is given to another node at once. Any other change of nodes is a
 //! [`PlannedMove`], which its target carries out; the plan waits for its end.
 //!
+//! Memory decides where a server goes, but never that it moves. Its own memory moves with it, and would drive it on again.
+//!
 //! # Layout
 //! - here: the first placement, the second node, and how nodes are chosen
 //! - `single`: a server with state, which has one process; `stateless`: replicas, and their balance
@@ -19,6 +21,7 @@ use troupe_protocol::cluster::{Address, EntityKind, MemberState, Membership, Pla
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
 
+use crate::memory::MemoryPressure;
 use crate::needs::ServerRequirements;
 
 /// How long no planned move goes to a node at which one has failed.
@@ -32,6 +35,8 @@ pub(crate) struct NodeReport {
     pub is_started: bool,
     pub is_idle: bool,
     pub has_home_folder: bool,
+    /// Of the whole node.
+    pub memory: MemoryPressure,
 }
 
 /// The number of enabled servers on each node, after the moves that are under way.
@@ -160,6 +165,14 @@ impl PlanInput<'_> {
             return Some((hashed, "it has run there before"));
         }
         if let Some(node) = self.best(&[], |_| true) {
+            let is_fuller =
+                |other: &NodeId| self.is_fit(*other) && self.memory_of(*other) > self.memory_of(node);
+            if self.reports.keys().any(is_fuller) {
+                return Some((
+                    node,
+                    "that node had the fewest servers of those with the most memory to spare",
+                ));
+            }
             return Some((node, "that node had the fewest servers of those that can run it"));
         }
         if !self.have_all_answered() {
@@ -256,7 +269,23 @@ impl PlanInput<'_> {
     fn best(&self, replicas: &[NodeId], accepts: impl Fn(NodeId) -> bool) -> Option<NodeId> {
         let nodes = self.reports.keys().copied();
         let fit = nodes.filter(|node| self.is_fit(*node) && !replicas.contains(node) && accepts(*node));
-        fit.min_by_key(|node| (self.shares_zone(*node, replicas), self.loads.of(*node)))
+        fit.min_by_key(|node| {
+            (
+                self.is_short_of_memory(*node),
+                self.shares_zone(*node, replicas),
+                self.memory_of(*node),
+                self.loads.of(*node),
+            )
+        })
+    }
+
+    fn memory_of(&self, node: NodeId) -> MemoryPressure {
+        let report = self.reports.get(&node);
+        report.map(|report| report.memory).unwrap_or_default()
+    }
+
+    fn is_short_of_memory(&self, node: NodeId) -> bool {
+        self.memory_of(node) == MemoryPressure::Short
     }
 
     fn is_fit(&self, node: NodeId) -> bool {

@@ -73,7 +73,8 @@ impl PlanInput<'_> {
         let takes_it =
             |node: NodeId| !placement.nodes.contains(&node) && !placement.failed.contains_key(&node);
         let mut prepared = [Some(placement.home), placement.second].into_iter().flatten();
-        let prepared = prepared.find(|node| self.is_fit(*node) && takes_it(*node));
+        let prepared =
+            prepared.find(|node| self.is_fit(*node) && takes_it(*node) && !self.is_short_of_memory(*node));
         prepared.or_else(|| self.best(&[], takes_it))
     }
 
@@ -82,6 +83,6 @@ impl PlanInput<'_> {
         let home = placement.home;
         let is_ready =
             self.long_up.contains(&home) && self.is_fit(home) && !placement.failed.contains_key(&home);
-        node != home && is_ready && self.is_idle(node)
+        node != home && is_ready && self.is_idle(node) && !self.is_short_of_memory(home)
     }
 }

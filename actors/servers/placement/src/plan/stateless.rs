@@ -47,7 +47,9 @@ impl PlanInput<'_> {
             .copied()
             .filter(|node| self.membership.is_alive(*node))
             .collect();
-        let second = placement.second.filter(|node| self.is_fit(*node));
+        let second = placement
+            .second
+            .filter(|node| self.is_fit(*node) && !self.is_short_of_memory(*node));
         match second
             .or_else(|| self.best(&alive, |_| true))
             .or(alive.first().copied())
@@ -88,7 +90,7 @@ impl PlanInput<'_> {
         if !may_move {
             return;
         }
-        let Some(to) = further else {
+        let Some(to) = further.filter(|node| !self.is_short_of_memory(*node)) else {
             return;
         };
         let rank = |node: NodeId| (self.shares_zone(node, &others), self.loads.of(node));

@@ -139,6 +139,36 @@ fn a_new_server_goes_to_the_emptiest_node_that_can_run_it_and_stays_there() {
 }
 
 #[test]
+fn memory_decides_where_a_server_goes_and_never_that_it_moves() {
+    for is_stateless in [false, true] {
+        let mut world = World::new(3);
+        world.needs.is_stateless = is_stateless;
+        world.loads = NodeLoads([(id(3), 1)].into());
+        world.report(1).memory = MemoryPressure::Short;
+        world.report(2).memory = MemoryPressure::HalfUsed;
+        assert_eq!(world.step().unwrap().nodes, [id(3)]);
+        world.loads = NodeLoads::default();
+        world.report(2).memory = MemoryPressure::Low;
+        world.report(3).memory = MemoryPressure::Short;
+        assert_eq!(world.settle(), [id(3)]);
+        world.set(3, MemberState::Down);
+        assert_eq!(world.settle(), [id(2)]);
+    }
+}
+
+#[test]
+fn a_replica_does_not_move_for_balance_to_a_node_that_is_short_of_memory() {
+    let mut world = World::new(2);
+    world.needs.is_stateless = true;
+    assert_eq!(world.settle(), [id(1)]);
+    world.loads = NodeLoads([(id(1), 5)].into());
+    world.report(2).memory = MemoryPressure::Short;
+    assert_eq!(world.settle(), [id(1)]);
+    world.report(2).memory = MemoryPressure::Low;
+    assert_eq!(world.settle(), [id(2)]);
+}
+
+#[test]
 fn a_server_without_files_fails_over_and_returns_home_when_it_is_idle() {
     let mut world = World::new(2);
     assert_eq!(world.settle(), [id(1)]);

@@ -23,6 +23,7 @@ use troupe_runtime::{Deadline, clock};
 
 use crate::context::{BalanceNote, PlacementContext};
 use crate::error::PlacementError;
+use crate::memory::MemoryPressure;
 use crate::needs::ServerRequirements;
 use crate::plan::{FAILURE_COUNTS_MS, NodeLoads, NodeReport};
 pub use plan::BalancingMove;
@@ -183,7 +184,10 @@ async fn add_reports(
         for ((needs, candidate), report) in servers.iter().zip(&mut *candidates).zip(reports) {
             if member.id == candidate.node {
                 candidate.is_started = report.is_started;
-            } else if report.cannot_run.is_none() && needs.allows(member, membership) {
+            } else if report.cannot_run.is_none()
+                && report.memory < MemoryPressure::Short
+                && needs.allows(member, membership)
+            {
                 candidate.targets.insert(member.id);
             }
         }
