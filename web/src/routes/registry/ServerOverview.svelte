@@ -4,7 +4,8 @@
   import { renewalWarning } from "$lib/accounts/login";
   import { cluster } from "$lib/console/cluster.svelte";
   import { errorHref } from "$lib/manual/addresses";
-  import { count, duration, moment, percent } from "$lib/format";
+  import { count, duration, moment, percent, size } from "$lib/format";
+  import { cpuInWords, memoryInWords } from "$lib/placement/usage";
   import { polled } from "$lib/polled.svelte";
   import { descriptionOf, GENERATIONS, isBuiltIn, protocolOf, registry, SHARING, statusOf } from "$lib/registry";
   import { session } from "$lib/session.svelte";
@@ -51,6 +52,9 @@
       ["Start timeout", server.operation.start_timeout_ms === undefined ? null : duration(server.operation.start_timeout_ms)],
       [transport?.type === "stdio" ? "Process sharing" : "Connection sharing", server.operation.sharing ? SHARING[server.operation.sharing] : server.sharing_effect],
       ["MCP generation", server.operation.generation && server.operation.generation !== "auto" && GENERATIONS[server.operation.generation]],
+      ["Memory", server.usage && memoryInWords(server.usage)],
+      ["CPU time", server.usage && cpuInWords(server.usage)],
+      ["Memory limit", server.operation.memory_bytes_max && `${size(server.operation.memory_bytes_max)} for each process`],
       ["Stops when idle for", server.operation.idle_stop_ms && duration(server.operation.idle_stop_ms)],
       ["Runs only on", server.operation.on],
       ["Stateless", server.operation.stateless && "yes"],

@@ -1,4 +1,5 @@
 // What the map shows, from the overview and the map's own route. Pure.
+import { usageOnNode } from "$lib/placement/usage";
 import { statusOf } from "$lib/registry";
 import type { ClusterMap, MapNodeReport, NodeOverview, Overview } from "$lib/types";
 
@@ -16,6 +17,8 @@ export type Mark = {
   calls: number;
   replicas: number;
   personal: number;
+  /** Memory and CPU on this node, in words; empty without a process. */
+  usage: string;
 };
 
 export type Area = NodeOverview & {
@@ -75,10 +78,12 @@ function marksOf(overview: Overview, map: ClusterMap): Mark[] {
     return erring.has(server) ? "errors" : slow.has(server) ? "slow" : status;
   }
 
+  const usages = new Map(map.nodes.map(({ id, report }) => [id, report?.usage]));
+
   return map.servers.flatMap(({ name, is_process, nodes }) => {
     const places = nodes.length > 0 ? [...new Set(nodes)] : [null];
     const personal = sum(map.nodes.map(({ report }) => report?.personal_connections[name] ?? 0));
-    return places.map((node, index) => ({ key: `${name} ${index}`, server: name, node, isProcess: is_process, status: statusAt(name, node), calls: calls.get(name) ?? 0, replicas: places.length, personal }));
+    return places.map((node, index) => ({ key: `${name} ${index}`, server: name, node, isProcess: is_process, status: statusAt(name, node), calls: calls.get(name) ?? 0, replicas: places.length, personal, usage: node ? usageOnNode(usages.get(node), name) : "" }));
   });
 }
 

@@ -14,7 +14,7 @@
   const trouble = $derived(mark.status === "online" ? "" : mark.status);
   const tone = $derived(TONES[toneOf(mark.status)]);
   const Icon = $derived(trouble ? TriangleAlert : mark.isProcess ? Box : Globe);
-  const facts = $derived([plural(mark.calls, "call"), mark.replicas > 1 && `${mark.replicas} replicas`, mark.personal > 0 && `${mark.personal} personal`].filter(Boolean).join(" · "));
+  const facts = $derived([plural(mark.calls, "call"), mark.replicas > 1 && `${mark.replicas} replicas`, mark.personal > 0 && `${mark.personal} personal`, mark.usage].filter(Boolean).join(" · "));
   const isSelected = $derived(list.selected === mark.server);
   const point = () => list.onpoint({ kind: "server", name: mark.server });
   const leave = () => list.onpoint(null);

@@ -23,4 +23,9 @@
       <input id="{id}-replicas" class="field w-40 tabular-nums" type="number" min="1" max="64" step="1" placeholder="1" bind:value={form.replicas} />
     </div>
   {/if}
+  <div>
+    <label class="label" for="{id}-memory">Memory limit in MB</label>
+    <input id="{id}-memory" class="field w-40 tabular-nums" type="number" min="10" step="any" placeholder="none" aria-describedby="{id}-memory-hint" bind:value={form.memoryMb} />
+    <p id="{id}-memory-hint" class="hint">A process that uses more is restarted, and loses what it keeps in memory.</p>
+  </div>
 </fieldset>
