@@ -61,7 +61,9 @@ pub const FAILURES_TO_OFFLINE: u32 = 3;
 pub struct BlockingCall {
     /// Absent for other requests, whose names are private.
     pub tool: Option<String>,
+    /// When the call began.
     pub since: Timestamp,
+    /// The calls of other people that wait.
     pub waiting_calls: usize,
 }
 

@@ -151,7 +151,7 @@ impl StdioLink {
         if let Some(guard) = &settings.orphan_guard {
             tree.guard(guard, command);
         }
-        limit(&mut tree, command, settings.process_limits)?;
+        limit(&tree, command, settings.process_limits)?;
         tracing::debug!(server = %connection_context.calls.server(), process = tree.id(), "started");
         let process = tree.id();
         let running = startup.single_process.started(process);
@@ -281,7 +281,7 @@ impl Drop for StdioLink {
 }
 
 /// After an error, the caller drops the tree, which ends the process.
-fn limit(tree: &mut ProcessTree, command: &str, limits: process::ProcessLimits) -> Result<(), SpawnError> {
+fn limit(tree: &ProcessTree, command: &str, limits: process::ProcessLimits) -> Result<(), SpawnError> {
     tree.limit(limits).map_err(|reason| {
         let reason = format!("the memory and file limits of the process cannot be set ({reason})");
         SpawnError::refused(command, reason)
