@@ -134,6 +134,10 @@ impl LogRing {
     pub fn push(&self, source: LogSource, level: Option<String>, text: &str) {
         let text = self.clean(text);
         let mut text = match source {
+            LogSource::Stderr if self.has_credentials() => {
+                let line = self.credential_masker().wrapped_line(&text);
+                self.stderr.lock().mask(&line)
+            }
             LogSource::Stderr => self.stderr.lock().mask(&text),
             _ => sensitive::for_log("", &text).into_owned(),
         };
@@ -289,6 +293,27 @@ mod tests {
     #![allow(clippy::unwrap_used)]
 
     use super::*;
+
+    #[test]
+    fn a_credential_that_a_logger_wraps_is_in_neither_line() {
+        let key = "4f9c2e71b8a05d36e7c1a9b2";
+        for cut in 8..=16 {
+            let ring = LogRing::default();
+            ring.redact_credentials(vec![key.into(), "postgres-2027".into()]);
+            let (head, tail) = key.split_at(cut);
+            ring.push(
+                LogSource::Stderr,
+                None,
+                &format!("│ postgres at /find?id={head}   │"),
+            );
+            ring.push(LogSource::Stderr, None, &format!("│ {tail}&q=Kiel │"));
+            let lines: Vec<String> = ring.lines().into_iter().map(|line| line.text).collect();
+            assert_eq!(
+                lines,
+                ["│ postgres at /find?id=[secret]   │", "│ [secret]&q=Kiel │"]
+            );
+        }
+    }
 
     #[test]
     fn lines_and_their_length_are_bounded() {

@@ -16,6 +16,8 @@ pub const SECRET_BYTES_MIN: usize = 6;
 /// A shorter word or number may also be ordinary data, as the password `postgres` is.
 const UNIQUE_WORD_BYTES_MIN: usize = 12;
 const NAME_CHARS_MAX: usize = 64;
+/// A shorter piece of a credential tells little, and may occur by chance.
+const PIECE_BYTES_MIN: usize = 8;
 
 /// What a text is. This matters for credentials that are ordinary words or numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -55,6 +57,18 @@ impl CredentialMasker {
             found.extend(occurrences(text, other));
         }
         with_masks(text, found)
+    }
+
+    /// A line of output without the pieces of credentials at the ends of its words, where a logger has wrapped them.
+    pub fn wrapped_line(&self, line: &str) -> String {
+        let mut found = Vec::new();
+        let mut start = 0;
+        for word in line.split(' ') {
+            let pieces = self.forms.iter().flat_map(|form| pieces_at_ends(word, form));
+            found.extend(pieces.map(|piece| start + piece.start..start + piece.end));
+            start += word.len() + 1;
+        }
+        with_masks(line, found)
     }
 
     /// JSON without the credentials; `None` if it has none. It may be a piece that is cut between two tokens.
@@ -152,6 +166,36 @@ impl CredentialMasker {
 
 fn occurrences<'a>(text: &'a str, part: &'a str) -> impl Iterator<Item = Range<usize>> {
     text.match_indices(part).map(|(at, part)| at..at + part.len())
+}
+
+/// The beginning and the end of a word, as far as each is a piece of the credential.
+fn pieces_at_ends(word: &str, credential: &str) -> impl Iterator<Item = Range<usize>> {
+    let find = |piece: Option<&str>| {
+        // A password can contain an ordinary word.
+        let piece =
+            piece.filter(|piece| piece.is_ascii() && !piece.bytes().all(|byte| byte.is_ascii_lowercase()))?;
+        credential.find(piece)
+    };
+    let is_equal = |(own, other): &(u8, u8)| own == other && own.is_ascii();
+    let head = find(word.get(..PIECE_BYTES_MIN)).map(|at| {
+        0..word
+            .bytes()
+            .zip(credential[at..].bytes())
+            .take_while(is_equal)
+            .count()
+    });
+    let last_piece = word
+        .len()
+        .checked_sub(PIECE_BYTES_MIN)
+        .and_then(|at| word.get(at..));
+    let tail = find(last_piece).map(|at| {
+        let backwards = word
+            .bytes()
+            .rev()
+            .zip(credential[..at + PIECE_BYTES_MIN].bytes().rev());
+        word.len() - backwards.take_while(is_equal).count()..word.len()
+    });
+    head.into_iter().chain(tail)
 }
 
 /// Whether the value between these texts stands where a credential does: `key=…`, `"token": "…"`, `Bearer …`, `:…@`.
