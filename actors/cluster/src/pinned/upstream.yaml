@@ -109,6 +109,7 @@ answer:
     1 Error: text
     2 Text: text
     3 Done: nothing
+    4 Failed: text
   1 Err:
     0 NotFound: text
     1 Disabled: text

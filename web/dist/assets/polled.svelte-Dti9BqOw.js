@@ -1,1 +1,0 @@
-import{dt as e}from"./Router-DwKCYNgk.js";import{Dt as t}from"./index-jScqVNQ1.js";import{u as n}from"./Problem-DKEReVMa.js";function r(r,i){let a=n(),o=()=>void a.load(i);return e(()=>{o();let e=typeof r==`number`?r:r();if(e!==null)return t(e,o,a)}),Object.assign(a,{read:o})}export{r as t};

@@ -1,1 +1,0 @@
-import{a as e,i as t,ot as n}from"./Router-DwKCYNgk.js";async function r(r){(location.hash.startsWith(`#/`)?location.hash.slice(1).split(`?`)[0]:`/`)===n(()=>e.location)&&await t(r)}export{r as t};
