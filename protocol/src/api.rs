@@ -20,12 +20,13 @@ use crate::record::UnreadableRecord;
 use crate::routing::{IndexProgress, ModelStatus, PlannerKind};
 use crate::server::StatusCounts;
 
+pub use crate::remedy::{Remedy, RemedyAction};
 pub use conversation::{
     ApprovalDecision, AskRequest, ConversationPatch, FormReply, NewConversation, OwnInstructions,
     SayAccepted, SayRequest,
 };
 pub use settings::{SharedSetting, SharedSettings, UpgradeStep};
-pub use warning::{Remedy, RemedyAction, Severity, Warning, WarningScope};
+pub use warning::{Severity, Warning, WarningScope};
 pub use warning_code::{UnknownWarningCode, WarningCode};
 pub use withdrawals::{KeptWithdrawals, ReturnedRights};
 

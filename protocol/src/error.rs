@@ -10,8 +10,8 @@ use std::error::Error;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::failure::FailureDetails;
 use crate::id::CorrelationId;
+use crate::remedy::FailureDetails;
 use crate::sandbox::SandboxRefusal;
 
 pub use reason::ProblemReason;

@@ -1,22 +1,18 @@
 //! A server's failure as data: its cause, the server's own text, and its remedies.
 //!
-//! Code decides by these fields, and a failure becomes a sentence only when it is shown.
+//! Code decides by these fields, and a failure becomes a sentence only when it is shown. What an audience may see of it
+//! is decided in `server/redaction.rs`.
 //!
 //! # Layout
-//! - `redaction`: what an audience may see of a failure
 //! - `wording`: its sentence, and its details for user interfaces
 //! - [`sentence`]: the form in which release 0.6 sends and stores a failure
 
-mod redaction;
 pub mod sentence;
-#[cfg(test)]
-mod tests;
 mod wording;
 
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
 
-use crate::api::Remedy;
+pub use crate::remedy::FailureDetails;
 use crate::server_name::ServerName;
 
 /// Why a server did not start, or did not answer.
@@ -140,26 +136,10 @@ pub enum FailureRemedy {
     OnNode { steps: String },
     /// A step for which a user interface has no control. With a capital letter, it is a sentence of its own.
     Advice { text: String },
+    /// Such a step that only an administrator can take. It begins with a verb.
+    AdminAdvice { text: String },
     /// The end of a [`sentence`] after a process's output. Only administrators see it.
     Unparsed { text: String },
-}
-
-/// A server's failure for user interfaces and programs.
-#[serde_with::skip_serializing_none]
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct FailureDetails {
-    /// Kind of the cause: `http_error`, `redirect`, `rejected`, `handshake_rejected`, `connection`, `process_ended`,
-    /// `out_of_memory`, `start_timeout`, `not_stdio`, `command_not_found`, `command_refused`, `installation`, `sandbox`,
-    /// `hosts_not_enforceable`, `node_away`, `other` or `unknown`. Later releases can add kinds.
-    pub cause: String,
-    /// HTTP status with which the server answered.
-    pub http_status: Option<u16>,
-    /// The error message, without the advice of `remedy`.
-    pub message: String,
-    /// The server's own text or last output, as far as the reader may see it. It is also a part of `message`.
-    pub server_text: Option<String>,
-    /// The remedy for which a user interface has a control. Its action applies to the server.
-    pub remedy: Option<Remedy>,
 }
 
 impl Failure {
@@ -192,11 +172,13 @@ impl Failure {
         let remedy = match (&failure.cause, failure.http_status()) {
             (FailureCause::Redirect { .. }, _) => Some(FailureRemedy::SetUrl),
             (_, Some(401)) => Some(FailureRemedy::SetCredentials),
-            (_, Some(402)) => Some(FailureRemedy::advice(
+            (_, Some(402)) => Some(FailureRemedy::admin_advice(
                 "check the credit of the account at the provider",
             )),
-            (_, Some(403)) => Some(FailureRemedy::advice("check the permissions of the credentials")),
-            (_, Some(404)) => Some(FailureRemedy::advice(
+            (_, Some(403)) => Some(FailureRemedy::admin_advice(
+                "check the permissions of the credentials",
+            )),
+            (_, Some(404)) => Some(FailureRemedy::admin_advice(
                 "check the path of the URL (many MCP servers use /mcp)",
             )),
             _ => None,
@@ -280,6 +262,11 @@ impl From<&'static str> for Box<Failure> {
 }
 
 impl FailureRemedy {
+    /// A step of an administrator in words.
+    pub fn admin_advice(text: impl Into<String>) -> Self {
+        Self::AdminAdvice { text: text.into() }
+    }
+
     /// A step in words.
     pub fn advice(text: impl Into<String>) -> Self {
         Self::Advice { text: text.into() }

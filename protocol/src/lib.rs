@@ -75,6 +75,7 @@ pub mod openai;
 pub mod pattern;
 pub mod raw_json;
 pub mod record;
+mod remedy;
 pub mod retry;
 pub mod routing;
 pub mod sandbox;

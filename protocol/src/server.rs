@@ -7,7 +7,7 @@
 //! - [`placement`]: the nodes of a process; `passed_headers`: the headers of clients that a server may get
 //! - [`usage`]: the memory and processor time of processes
 //! - [`grpc`]: gRPC services and their descriptors
-//! - [`audience`]: how much of an entry a person sees
+//! - [`audience`]: how much of an entry a person sees; `redaction`: how much of its failures
 //! - `hidden_args`: command lines without the credentials in them
 //! - [`validate`]: what is wrong with a manifest or a name, and in which field
 //! - [`official`]: what the official registry API answers; [`pages`]: how its list is read
@@ -32,6 +32,7 @@ pub mod pages;
 mod passed_headers;
 pub mod placement;
 pub mod recipe;
+mod redaction;
 pub mod register;
 pub mod usage;
 pub mod validate;
@@ -61,7 +62,7 @@ pub use register::{
     RejectedImport, ServerPatch,
 };
 pub use sandbox::{Restriction, Sandbox, SandboxChange, SandboxSupport};
-pub use usage::{ServerUsage, memory_in_words};
+pub use usage::ServerUsage;
 pub use validate::{Fault, FieldError};
 
 use crate::time::Timestamp;

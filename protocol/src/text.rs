@@ -17,6 +17,14 @@ pub use sentence::is_sentence_end;
 /// Replaces text that only its owner may read.
 pub const PRIVATE: &str = "[private]";
 
+/// An amount of memory in decimal units, such as `512 MB` or `1.25 GB`.
+pub fn memory_in_words(bytes: u64) -> String {
+    match bytes.div_ceil(1_000_000) {
+        megabytes @ 0..1_000 => format!("{megabytes} MB"),
+        megabytes => format!("{} GB", (megabytes as f64 / 10.0).round() / 100.0),
+    }
+}
+
 /// The first `chars_max` characters of a text. An ellipsis replaces the rest.
 pub fn shortened(text: &str, chars_max: usize) -> String {
     match text.char_indices().nth(chars_max) {
@@ -170,5 +178,11 @@ mod tests {
         assert_eq!(shortened_between_words("costs 12.50 euros", 8), "costs…");
         assert_eq!(shortened_between_words("costs 12.50 euros", 11), "costs 12.50…");
         assert_eq!(shortened_between_words("ääää", 2), "ää…");
+    }
+
+    #[test]
+    fn little_memory_is_not_shown_as_none() {
+        let words = [0, 1, 512_000_000, 1_250_000_000, 2_000_000_000].map(memory_in_words);
+        assert_eq!(words, ["0 MB", "1 MB", "512 MB", "1.25 GB", "2 GB"]);
     }
 }

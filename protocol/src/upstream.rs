@@ -13,7 +13,6 @@ use crate::failure::{Failure, sentence};
 use crate::id::{CorrelationId, InvalidId, NodeId};
 use crate::mcp::{Era, ListKind};
 use crate::sandbox::SandboxSupport;
-use crate::server::{Audience, Transport};
 use crate::server_name::ServerName;
 use crate::time::Timestamp;
 
@@ -363,25 +362,6 @@ pub enum UpstreamState {
 }
 
 impl UpstreamState {
-    /// The state as this audience may see it.
-    #[must_use]
-    pub fn for_audience(mut self, audience: Audience, transport: Option<&Transport>) -> Self {
-        let failure = self.failure();
-        if let (
-            Self::Waiting {
-                reason,
-                unmasked_failure,
-                ..
-            },
-            Some(failure),
-        ) = (&mut self, failure)
-        {
-            *reason = failure.for_audience(audience, transport).to_string();
-            *unmasked_failure = None;
-        }
-        self
-    }
-
     /// Why the connection waits, with all that administrators see.
     pub fn failure(&self) -> Option<Failure> {
         let Self::Waiting {

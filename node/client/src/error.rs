@@ -4,6 +4,7 @@ use std::process::ExitCode;
 
 use troupe_machine::NoHome;
 use troupe_protocol::error::{Code, Problem};
+use troupe_protocol::failure::FailureDetails;
 
 /// Why a command failed.
 #[derive(Debug, thiserror::Error)]
@@ -60,6 +61,12 @@ impl CliError {
         let Self::Problem(problem) = self else {
             return None;
         };
+        // The code's advice is a guess, which a known cause makes wrong.
+        let has_known_cause =
+            |failure: &FailureDetails| !["other", "start_timeout"].contains(&failure.cause.as_str());
+        if problem.failure.as_deref().is_some_and(has_known_cause) {
+            return None;
+        }
         let action = problem.code.parse::<Code>().ok()?.entry().action;
         let names_command = [COMMAND, "\"troupe "]
             .iter()

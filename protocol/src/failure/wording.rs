@@ -3,9 +3,9 @@
 use std::fmt::{self, Write as _};
 
 use super::{Failure, FailureCause, FailureDetails, FailureRemedy, ProcessOutput};
-use crate::api::{Remedy, RemedyAction};
+use crate::remedy::{Remedy, RemedyAction};
 use crate::sandbox::NODE_REMEDIES;
-use crate::server::memory_in_words;
+use crate::text::memory_in_words;
 
 // Release 0.6 finds the parts of a sentence by these words, and so does `sentence::read`.
 pub(super) const OUTPUT_AFTER_CALLS: &str = " (last output, after calls: ";
@@ -192,7 +192,7 @@ impl fmt::Display for FailureRemedy {
             Self::Move { server, may_start_node: true } => write!(f, "{START_OR_MOVE}{server} NODE --leave-files`"),
             Self::Move { server, .. } => write!(f, "Run `troupe server move {server} NODE --leave-files`"),
             Self::OnNode { steps } => write!(f, "{NODE_REMEDIES}{steps}"),
-            Self::CheckWarning { text } | Self::Advice { text } | Self::Unparsed { text } => f.write_str(text),
+            Self::CheckWarning { text } | Self::Advice { text } | Self::AdminAdvice { text } | Self::Unparsed { text } => f.write_str(text),
         }
     }
 }
@@ -221,6 +221,7 @@ impl FailureRemedy {
             | Self::RegisterUrl
             | Self::OnNode { .. }
             | Self::Advice { .. }
+            | Self::AdminAdvice { .. }
             | Self::Unparsed { .. } => return None,
         };
         Some(control(action, label))

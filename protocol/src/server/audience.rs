@@ -112,7 +112,7 @@ impl TextMask {
 }
 
 /// The host of an address; [`HIDDEN`] if the text is not an address.
-fn host(address: &str) -> String {
+pub(super) fn host(address: &str) -> String {
     let url = url::Url::parse(address).ok();
     let host = url.as_ref().and_then(url::Url::host_str);
     host.unwrap_or(HIDDEN).to_owned()

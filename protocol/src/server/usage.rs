@@ -45,14 +45,6 @@ impl ServerUsage {
     }
 }
 
-/// An amount of memory in decimal units, such as `512 MB` or `1.25 GB`.
-pub fn memory_in_words(bytes: u64) -> String {
-    match bytes.div_ceil(1_000_000) {
-        megabytes @ 0..1_000 => format!("{megabytes} MB"),
-        megabytes => format!("{} GB", (megabytes as f64 / 10.0).round() / 100.0),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -65,11 +57,5 @@ mod tests {
         };
         assert_eq!(known.plus(known).memory_bytes, Some(14));
         assert_eq!(known.plus(ServerUsage::UNKNOWN), ServerUsage::UNKNOWN);
-    }
-
-    #[test]
-    fn little_memory_is_not_shown_as_none() {
-        let words = [0, 1, 512_000_000, 1_250_000_000, 2_000_000_000].map(memory_in_words);
-        assert_eq!(words, ["0 MB", "1 MB", "512 MB", "1.25 GB", "2 GB"]);
     }
 }

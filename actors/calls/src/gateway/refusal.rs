@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde_json::json;
 use troupe_outbound::UpstreamError;
 use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::failure::Failure;
 use troupe_protocol::jsonrpc::{code as jsonrpc_code, edit};
 use troupe_protocol::mcp::extensions;
 use troupe_protocol::mcp::{Era, code as mcp_code, method};
@@ -182,7 +183,11 @@ impl GatewayRefusal {
             Self::TooManyCalls(_) => true,
             // The call that waited has begun, and may have taken effect.
             Self::Parking(_) => false,
-            Self::Upstream(error) => error.is_retryable(),
+            Self::Upstream(error) => {
+                let status = error.server_failure().and_then(Failure::http_status);
+                // These last until an administrator changes the server's URL or credentials.
+                error.is_retryable() && !matches!(status, Some(300..=399 | 401..=405 | 410))
+            }
             _ => false,
         }
     }
@@ -444,5 +449,16 @@ mod tests {
         assert_eq!(response["id"], "7");
         assert_eq!(response["error"]["data"]["code"], "T3010");
         assert!(response["error"]["message"].as_str().unwrap().contains("a\"b"));
+    }
+
+    #[test]
+    fn a_client_is_not_told_to_repeat_what_the_server_rejects_for_good() {
+        for (status, is_retryable) in [(307, false), (401, false), (404, false), (429, true), (503, true)] {
+            let refusal = GatewayRefusal::Upstream(UpstreamError::Unreachable {
+                server: ServerName::new("shop").unwrap(),
+                reason: Failure::new(troupe_protocol::failure::FailureCause::HttpError { status }).into(),
+            });
+            assert_eq!(refusal.is_retryable(), is_retryable, "{status}");
+        }
     }
 }

@@ -101,7 +101,7 @@ impl fmt::Display for TakeBackOutcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self.taken_back {
             TakenBack::Transport => {
-                "it has its former command or URL again; other options of the change stay"
+                "it has its former command or URL again, with its variables or headers; other options of the change stay"
             }
             TakenBack::Everything => "the whole change was taken back",
         })?;

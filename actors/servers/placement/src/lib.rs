@@ -11,7 +11,7 @@
 //! - `needs`: what a server asks of its nodes; `record`: who has its files; `plan`: the decisions. All pure
 //! - `planner`: the leader's loop; `reconciler`: each node's loop; `moves`: planned moves; `rebalance`: which of them spread the servers
 //! - `migration`: today's defaults for servers of earlier formats, on the nodes that have their files
-//! - `memory`: what the processes use, and the limits on their memory
+//! - `memory`: what the processes use, and the limits on their memory; `memory_watch`: each node's loop for that
 //! - `wire`: what nodes ask each other; `peers`: their answers
 //! - `home`: private home folders: copied, taken over, set aside, backed up; `copies`: what such a copy consists of
 //! - `report`: what people see; `context`: what all of these use; `parts`: how they reach each other; `error`
@@ -23,6 +23,7 @@ mod copies;
 mod error;
 mod home;
 mod memory;
+mod memory_watch;
 mod migration;
 mod moves;
 mod needs;
@@ -104,23 +105,23 @@ impl PlacementHandle {
     /// What a server's processes use on all its nodes; `None` unless it is a process with a placement.
     #[boxed_future]
     pub async fn usage(&self, name: &ServerName) -> Option<ServerUsage> {
-        memory::usage(&self.0, name).await
+        memory_watch::usage(&self.0, name).await
     }
 
     /// What each enabled command uses on this node.
     pub fn local_usage(&self) -> BTreeMap<ServerName, ServerUsage> {
-        memory::usage_of_all_here(&self.0)
+        memory_watch::usage_of_all_here(&self.0)
     }
 
     /// The memory that this node and its servers may use, if the system tells.
     pub fn memory_limit_bytes(&self) -> Option<u64> {
-        memory::limit_bytes_here(&self.0)
+        memory_watch::limit_bytes_here(&self.0)
     }
 
     /// The servers that take too much memory, and the nodes that have too little. Asks all nodes.
     #[boxed_future]
     pub async fn memory_warnings(&self) -> Vec<Warning> {
-        memory::warnings(&self.0).await
+        memory_watch::warnings(&self.0).await
     }
 
     /// Makes a node the home of a server, and returns when the server runs there.
@@ -272,8 +273,11 @@ impl Actor for PlacementActor {
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
         peers::serve(&self.0);
-        memory::serve(&self.0);
-        ctx.spawn_untraced("watch the memory of servers", memory::run(Arc::clone(&self.0)));
+        memory_watch::serve(&self.0);
+        ctx.spawn_untraced(
+            "watch the memory of servers",
+            memory_watch::run(Arc::clone(&self.0)),
+        );
         ctx.spawn_untraced("place servers", planner::run(Arc::clone(&self.0)));
         ctx.spawn_untraced("look after servers", reconciler::run(Arc::clone(&self.0)));
         ctx.spawn_untraced("migrate servers", migration::run(Arc::clone(&self.0)));

@@ -316,6 +316,20 @@ mod tests {
     }
 
     #[test]
+    fn a_wrapped_credential_is_also_found_percent_encoded() {
+        let ring = LogRing::default();
+        ring.redact_credentials(vec!["Gh4+Jk8/Nn2Pq6Ss0Uv3Ww==".into()]);
+        ring.push(LogSource::Stderr, None, "/find?id=Gh4%2BJk8%2FNn2");
+        ring.push(LogSource::Stderr, None, "Pq6Ss0Uv3Ww%3D%3D&q=Kiel");
+        let lines: Vec<String> = ring.lines().into_iter().map(|line| line.text).collect();
+        assert_eq!(lines, ["/find?id=[secret]", "[secret]&q=Kiel"]);
+        assert_eq!(
+            ring.mask_credentials("got Gh4 Jk8/Nn2Pq6Ss0Uv3Ww=="),
+            "got [secret]"
+        );
+    }
+
+    #[test]
     fn lines_and_their_length_are_bounded() {
         let ring = LogRing::default();
         for number in 0..LOG_LINES_MAX + 5 {

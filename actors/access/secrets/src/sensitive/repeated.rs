@@ -30,7 +30,7 @@ pub enum TextKind {
 
 /// Masks the credentials of one server.
 pub struct CredentialMasker {
-    /// Each credential as it is, decoded, and with `+` for its spaces.
+    /// Each credential as it is, decoded, and with its spaces and `+` in place of each other.
     forms: Vec<Zeroizing<String>>,
 }
 
@@ -42,6 +42,9 @@ impl CredentialMasker {
             for form in decoded.chain([credential.to_owned()]) {
                 if form.contains(' ') {
                     forms.push(Zeroizing::new(form.replace(' ', "+")));
+                }
+                if form.contains('+') {
+                    forms.push(Zeroizing::new(form.replace('+', " ")));
                 }
                 forms.push(Zeroizing::new(form));
             }
@@ -59,16 +62,26 @@ impl CredentialMasker {
         with_masks(text, found)
     }
 
-    /// A line of output without the pieces of credentials at the ends of its words, where a logger has wrapped them.
+    /// A line of output without the pieces of credentials, which a logger may have wrapped.
     pub fn wrapped_line(&self, line: &str) -> String {
-        let mut found = Vec::new();
-        let mut start = 0;
-        for word in line.split(' ') {
-            let pieces = self.forms.iter().flat_map(|form| pieces_at_ends(word, form));
-            found.extend(pieces.map(|piece| start + piece.start..start + piece.end));
-            start += word.len() + 1;
+        let mut found = self.find_pieces(line);
+        for decoded in DecodedText::layers(line) {
+            let pieces = self.find_pieces(&decoded.text).into_iter();
+            found.extend(pieces.map(|range| decoded.origin(range)));
         }
         with_masks(line, found)
+    }
+
+    fn find_pieces(&self, text: &str) -> Vec<Range<usize>> {
+        let is_piece = |piece: &str| {
+            // A password can contain an ordinary word.
+            let is_word = piece.bytes().all(|byte| byte.is_ascii_lowercase());
+            !is_word && self.forms.iter().any(|form| form.contains(piece))
+        };
+        let ranges = (0..text.len()).map(|at| at..at + PIECE_BYTES_MIN);
+        ranges
+            .filter(|range| text.get(range.clone()).is_some_and(is_piece))
+            .collect()
     }
 
     /// JSON without the credentials; `None` if it has none. It may be a piece that is cut between two tokens.
@@ -166,36 +179,6 @@ impl CredentialMasker {
 
 fn occurrences<'a>(text: &'a str, part: &'a str) -> impl Iterator<Item = Range<usize>> {
     text.match_indices(part).map(|(at, part)| at..at + part.len())
-}
-
-/// The beginning and the end of a word, as far as each is a piece of the credential.
-fn pieces_at_ends(word: &str, credential: &str) -> impl Iterator<Item = Range<usize>> {
-    let find = |piece: Option<&str>| {
-        // A password can contain an ordinary word.
-        let piece =
-            piece.filter(|piece| piece.is_ascii() && !piece.bytes().all(|byte| byte.is_ascii_lowercase()))?;
-        credential.find(piece)
-    };
-    let is_equal = |(own, other): &(u8, u8)| own == other && own.is_ascii();
-    let head = find(word.get(..PIECE_BYTES_MIN)).map(|at| {
-        0..word
-            .bytes()
-            .zip(credential[at..].bytes())
-            .take_while(is_equal)
-            .count()
-    });
-    let last_piece = word
-        .len()
-        .checked_sub(PIECE_BYTES_MIN)
-        .and_then(|at| word.get(at..));
-    let tail = find(last_piece).map(|at| {
-        let backwards = word
-            .bytes()
-            .rev()
-            .zip(credential[..at + PIECE_BYTES_MIN].bytes().rev());
-        word.len() - backwards.take_while(is_equal).count()..word.len()
-    });
-    head.into_iter().chain(tail)
 }
 
 /// Whether the value between these texts stands where a credential does: `key=…`, `"token": "…"`, `Bearer …`, `:…@`.

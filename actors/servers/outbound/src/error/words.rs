@@ -179,7 +179,7 @@ pub fn command_not_found(command: &str, path: &str) -> Failure {
         path => Some(path.to_owned()),
     };
     let hint = install_hint(command).unwrap_or("install the program, or set its full path");
-    let remedy = search_path.is_some().then(|| FailureRemedy::advice(hint));
+    let remedy = search_path.is_some().then(|| FailureRemedy::admin_advice(hint));
     let command = command.to_owned();
     Failure::new(FailureCause::CommandNotFound { command, search_path }).with_remedy(remedy)
 }

@@ -7,7 +7,8 @@ use tokio::time::Instant;
 use troupe_connections::upstream::NodeMemory;
 use troupe_protocol::api::{Remedy, RemedyAction, Warning, WarningCode, WarningScope};
 use troupe_protocol::failure::Failure;
-use troupe_protocol::server::{ServerName, ServerUsage, memory_in_words};
+use troupe_protocol::server::{ServerName, ServerUsage};
+use troupe_protocol::text::memory_in_words;
 
 use super::policy::{MeasuredProcess, MemoryPressure, used_bytes};
 
@@ -52,7 +53,7 @@ struct ServerHistory {
 }
 
 impl UsageLedger {
-    pub(super) fn record(&mut self, node: Option<NodeMemory>, processes: Vec<MeasuredProcess>, now: Instant) {
+    pub(crate) fn record(&mut self, node: Option<NodeMemory>, processes: Vec<MeasuredProcess>, now: Instant) {
         for server in self.by_server.values_mut() {
             server.processes = 0;
             server.memory_bytes = 0;
@@ -89,12 +90,12 @@ impl UsageLedger {
         self.processes = processes;
     }
 
-    pub(super) fn retain_servers(&mut self, exists: impl Fn(&ServerName) -> bool) {
+    pub(crate) fn retain_servers(&mut self, exists: impl Fn(&ServerName) -> bool) {
         self.by_server.retain(|name, _| exists(name));
     }
 
     /// Records that a process of the server was ended, or was stopped while idle. Returns whether an event is due.
-    pub(super) fn note_action(&mut self, name: &ServerName, end: Option<Failure>, now: Instant) -> bool {
+    pub(crate) fn note_action(&mut self, name: &ServerName, end: Option<Failure>, now: Instant) -> bool {
         let server = self.by_server.entry(name.clone()).or_default();
         let last = server.announced_at.get(&end.is_some());
         let is_due = last.is_none_or(|at| now.saturating_duration_since(*at) >= EVENT_INTERVAL_MIN);
@@ -107,7 +108,7 @@ impl UsageLedger {
         is_due
     }
 
-    pub(super) fn node(&self) -> Option<NodeMemory> {
+    pub(crate) fn node(&self) -> Option<NodeMemory> {
         self.node
     }
 
@@ -118,7 +119,7 @@ impl UsageLedger {
     }
 
     /// The usage of a server that now has this number of processes.
-    pub(super) fn usage_of(&self, name: &ServerName, running: u64) -> ServerUsage {
+    pub(crate) fn usage_of(&self, name: &ServerName, running: u64) -> ServerUsage {
         let unknown = ServerUsage {
             processes: Some(running),
             ..ServerUsage::UNKNOWN
@@ -140,7 +141,7 @@ impl UsageLedger {
     }
 
     /// One for the node if it is short of memory, and one for each server that was ended or has grown.
-    pub(super) fn warnings(&self, node_name: &str, now: Instant) -> Vec<Warning> {
+    pub(crate) fn warnings(&self, node_name: &str, now: Instant) -> Vec<Warning> {
         let mut reasons = BTreeMap::new();
         for process in &self.processes {
             if let Some(first_bytes) = self.grown_from(process) {

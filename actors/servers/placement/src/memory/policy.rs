@@ -22,7 +22,7 @@ const IDLE_MIN: Duration = Duration::from_secs(10);
 
 /// A process of a server, as it has just been measured.
 #[derive(Debug, Clone)]
-pub(super) struct MeasuredProcess {
+pub(crate) struct MeasuredProcess {
     pub id: u32,
     pub server: ServerName,
     pub usage: TreeUsage,
@@ -36,7 +36,7 @@ pub(super) struct MeasuredProcess {
 
 /// What happens to a process.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum MemoryAction {
+pub(crate) enum MemoryAction {
     StopIdle,
     End(FailureCause),
 }
@@ -59,7 +59,7 @@ pub(crate) enum MemoryPressure {
 }
 
 impl MemoryPressure {
-    pub(super) fn of(node: NodeMemory, processes: &[MeasuredProcess]) -> Self {
+    pub(crate) fn of(node: NodeMemory, processes: &[MeasuredProcess]) -> Self {
         match percent_of(node, used_bytes(node, processes)) {
             SHORT_PERCENT.. => Self::Short,
             HALF_USED_PERCENT.. => Self::HalfUsed,
@@ -69,7 +69,7 @@ impl MemoryPressure {
 }
 
 /// What the node and its servers have resident.
-pub(super) fn used_bytes(node: NodeMemory, processes: &[MeasuredProcess]) -> u64 {
+pub(crate) fn used_bytes(node: NodeMemory, processes: &[MeasuredProcess]) -> u64 {
     let of_servers: u64 = processes.iter().map(|process| process.usage.resident_bytes).sum();
     node.own_bytes + of_servers
 }
@@ -79,7 +79,7 @@ fn percent_of(node: NodeMemory, bytes: u64) -> u64 {
 }
 
 /// The actions, each with the index of its process.
-pub(super) fn decide(node: Option<NodeMemory>, processes: &[MeasuredProcess]) -> Vec<(usize, MemoryAction)> {
+pub(crate) fn decide(node: Option<NodeMemory>, processes: &[MeasuredProcess]) -> Vec<(usize, MemoryAction)> {
     let mut actions = Vec::new();
     let mut staying = Vec::new();
     for (index, process) in processes.iter().enumerate() {
@@ -159,7 +159,7 @@ fn relieve(node: NodeMemory, mut processes: Vec<(usize, &MeasuredProcess)>) -> V
 
 /// Keeps an end only if the measurement before has ended the same process. While a process starts another, their memory can count
 /// twice.
-pub(super) fn confirm(actions: &mut Vec<(usize, MemoryAction)>, earlier: &[(usize, MemoryAction)]) {
+pub(crate) fn confirm(actions: &mut Vec<(usize, MemoryAction)>, earlier: &[(usize, MemoryAction)]) {
     actions.retain(|(index, action)| {
         !action.is_end()
             || earlier

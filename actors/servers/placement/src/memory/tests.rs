@@ -1,8 +1,12 @@
-use troupe_connections::upstream::TreeUsage;
+use std::time::Duration;
+
+use tokio::time::Instant;
+use troupe_connections::upstream::{NodeMemory, TreeUsage};
 use troupe_protocol::api::WarningCode;
 use troupe_protocol::failure::FailureCause;
+use troupe_protocol::server::{ServerName, ServerUsage};
 
-use super::policy::{confirm, decide};
+use super::policy::{MeasuredProcess, MemoryAction, confirm, decide};
 use super::*;
 
 const MB: u64 = 1_000_000;

@@ -1,6 +1,7 @@
 //! The memory limit of a server as an option, and its usage as text.
 
-use troupe_protocol::server::{ServerUsage, memory_in_words};
+use troupe_protocol::server::ServerUsage;
+use troupe_protocol::text::memory_in_words;
 
 use crate::output::duration;
 

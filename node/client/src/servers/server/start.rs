@@ -34,7 +34,7 @@ pub const START_TIME_MAX: Duration = Duration::from_secs(3_660);
 #[derive(Debug, Clone, Copy, Args)]
 pub struct WaitArgs {
     /// Maximum time to wait for a server's start, such as 30s, not counting the installation of its packages; 0 saves without a
-    /// check [default: the server's start timeout].
+    /// check, so that a change that fails is not taken back [default: the server's start timeout].
     #[arg(long, visible_alias = "wait", value_name = "DURATION", value_parser = milliseconds::<u64>)]
     wait_ms: Option<u64>,
 }

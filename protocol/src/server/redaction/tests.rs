@@ -8,7 +8,10 @@ use proptest::test_runner::RngSeed;
 use super::*;
 use crate::access::SecretTemplate;
 use crate::api::RemedyAction;
-use crate::server::{Audience, Transport};
+use crate::failure::sentence;
+use crate::server_name::ServerName;
+
+const OUTPUT_AFTER_CALLS: &str = " (last output, after calls: ";
 
 /// Sentences of release 0.6, by whose words its nodes hide and decide.
 const SENTENCES: [(&str, &str); 9] = [
@@ -152,6 +155,7 @@ fn others_get_no_output_after_calls_and_no_step_of_administrators() {
         shown[0],
         "the process exited with status 1 (the server's log has its last output)"
     );
+    assert!(shown[7].contains("(redirect to b.example; "), "{}", shown[7]);
     for private in ["Ada", "API_KEY", "Bearer", "/srv", "sysctl", "`troupe"] {
         assert!(
             shown.iter().all(|text| !text.contains(private)),
@@ -253,6 +257,9 @@ proptest! {
         ];
         let said = format!("«{}»", [parts.as_slice(), &values].concat().join(" "));
         for (transport, failure) in transports.iter().flat_map(|transport| failures().map(|failure| (transport, failure))) {
+            if matches!(failure.cause, FailureCause::Redirect { .. }) {
+                continue; // of its text, users see only a host
+            }
             let shown = |text: &str| for_others(failure.clone().map_server_text(|_| text.to_owned()), transport);
             let masked = Audience::Others.text_mask(Some(transport)).apply(&said);
             prop_assert!(values.iter().all(|value| !masked.contains(value.as_str())), "{masked}");
@@ -265,12 +272,12 @@ proptest! {
 
     #[test]
     fn any_sentence_is_passed_on_unchanged_and_hides_the_output_after_calls(parts in printed(), output in printed()) {
-        let sentence = format!("{}{}Ada{})", parts.concat(), wording::OUTPUT_AFTER_CALLS, output.concat());
+        let sentence = format!("{}{}Ada{})", parts.concat(), OUTPUT_AFTER_CALLS, output.concat());
         let read = sentence::read(&sentence);
         prop_assert_eq!(read.to_string(), sentence);
         prop_assert!(!read.for_audience(Audience::Others, None).to_string().contains("Ada"));
 
-        let sentence = parts.concat().replace(wording::OUTPUT_AFTER_CALLS, "");
+        let sentence = parts.concat().replace(OUTPUT_AFTER_CALLS, "");
         prop_assert_eq!(sentence::read(&sentence).to_string(), sentence);
     }
 }

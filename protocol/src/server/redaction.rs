@@ -2,8 +2,10 @@
 
 use std::mem::take;
 
-use super::{Failure, FailureCause, FailureRemedy};
-use crate::server::{Audience, Transport};
+use super::audience::host;
+use super::{Audience, Transport};
+use crate::failure::{Failure, FailureCause, FailureRemedy};
+use crate::upstream::UpstreamState;
 
 impl Failure {
     /// The failure as this audience may see it. Only administrators see the parts of the server's `transport`.
@@ -19,6 +21,8 @@ impl Failure {
             }
             FailureCause::CommandRefused { command } => *command = Audience::program(command).to_owned(),
             FailureCause::Sandbox { detail } => *detail = None,
+            // The target may be the server's next address.
+            FailureCause::Redirect { .. } => self.server_text = host(&self.server_text),
             _ => {}
         }
         let follows_calls = self
@@ -84,9 +88,36 @@ impl FailureRemedy {
             {
                 None
             }
-            // Their form has no field for these.
-            Self::AddVariable { .. } | Self::SetTransport { .. } => Some(Self::advice(self.to_string())),
+            Self::AddVariable { .. } | Self::SetSecret { .. } | Self::AdminAdvice { .. } => {
+                Some(ask_to(&self.to_string()))
+            }
+            // Their form has no field for it.
+            Self::SetTransport { .. } => Some(Self::advice(self.to_string())),
             remedy => Some(remedy),
         }
     }
 }
+
+impl UpstreamState {
+    /// The state as this audience may see it.
+    #[must_use]
+    pub fn for_audience(mut self, audience: Audience, transport: Option<&Transport>) -> Self {
+        let failure = self.failure();
+        if let (
+            Self::Waiting {
+                reason,
+                unmasked_failure,
+                ..
+            },
+            Some(failure),
+        ) = (&mut self, failure)
+        {
+            *reason = failure.for_audience(audience, transport).to_string();
+            *unmasked_failure = None;
+        }
+        self
+    }
+}
+
+#[cfg(test)]
+mod tests;
