@@ -24,7 +24,7 @@
 {:else if !drawn.data}
   <Loading label="Loading page {page}" />
 {:else}
-  {@const { canvas, width, height, boxes, found } = drawn.data}
+  {const { canvas, width, height, boxes, found } = $derived(drawn.data)}
   <figure>
     <div class="border-line relative border" role="img" aria-label="Page {page}">
       <div class="*:w-full" {@attach (holder) => holder.replaceChildren(canvas)}></div>

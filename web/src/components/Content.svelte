@@ -13,7 +13,7 @@
   <div class="space-y-2">
     {#each parts as part, index (index)}
       {#if part.kind === "text"}
-        {@const json = parseJson(part.text)}
+        {const json = $derived(parseJson(part.text))}
         {#if json !== undefined}
           <JsonView value={json} label="result" class="max-h-80" />
         {:else}

@@ -25,7 +25,7 @@
   {#if used.length > 0}
     <svg viewBox="0 0 {columns * 10} {HEIGHT}" preserveAspectRatio="none" class="mt-2 h-20 w-full" role="img" aria-label="{title}: {plural(latency.count, 'measurement')}, median {micros(latency.p50_us)}">
       {#each used as bar, index (index)}
-        {@const height = bar.count === 0 ? 0 : Math.max(1.5, (bar.count / top) * HEIGHT)}
+        {const height = $derived(bar.count === 0 ? 0 : Math.max(1.5, (bar.count / top) * HEIGHT))}
         <rect x={index * 10 + 0.75} y={HEIGHT - height} width="8.5" {height} rx="1" class="fill-accent"><title>Up to {micros(bar.up_to_us)}: {count(bar.count)}</title></rect>
       {/each}
     </svg>

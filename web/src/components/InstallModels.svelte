@@ -51,7 +51,7 @@
   {#if error ?? missing.error}<Problem error={(error ?? missing.error)!} what="Installation failed" />{/if}
   {#each failed as reason (reason)}<div class="max-w-full"><Problem error={new Error(reason)} what="Installation failed" /></div>{/each}
   {#if running}
-    {@const share = running.downloadedShare}
+    {const share = $derived(running.downloadedShare)}
     <p class="flex flex-wrap items-center gap-x-3 text-sm" role="status">
       <progress class="h-2 w-40" value={share} aria-label="Download"></progress>
       <span class="text-muted tabular-nums">{share < 1 ? `${Math.floor(share * 100)} %` : "Loading the models"}</span>
@@ -59,7 +59,7 @@
   {:else if missing.data && missing.data.names.length > 0}
     <button type="button" class={["btn", primary && "btn-primary"]} onclick={start}>Install ({size(missing.data.bytes)}){places()}</button>
   {:else if missing.data}
-    {@const installed = nodes.filter(({ status }) => !status.detail)}
+    {const installed = $derived(nodes.filter(({ status }) => !status.detail))}
     {#if installed.length === nodes.length}
       <p class="text-muted text-sm">Installed</p>
     {:else if installed.length > 0}

@@ -1,6 +1,5 @@
 <script lang="ts">
   // A passage with its context: on its page for a PDF document, otherwise in the extracted text.
-  import { link } from "svelte-spa-router";
   import { citedName } from "$lib/documents/addresses";
   import { document, fileUrl, passages } from "$lib/documents/api";
   import { Resource } from "$lib/resource.svelte";
@@ -40,6 +39,6 @@
     <ReplacedVersion document={known} onleave={onclose} />
     {#if page}<button type="button" class="btn mr-auto" onclick={() => (showsText = !showsText)}>{showsText ? "Show page" : "Show text"}</button>{/if}
     <a class="btn" href={fileUrl(passage.document_id)} download>Download</a>
-    <a class="btn btn-primary" href="/documents/{passage.document_id}/{passage.number}" use:link onclick={onclose}>Open document</a>
+    <a class="btn btn-primary" href="#/documents/{passage.document_id}/{passage.number}" onclick={onclose}>Open document</a>
   {/snippet}
 </Dialog>

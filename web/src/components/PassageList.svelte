@@ -12,7 +12,7 @@
 
 <div class="space-y-3 leading-relaxed">
   {#each passages as passage, index (passage.number)}
-    {@const before = passages[index - 1]}
+    {const before = $derived(passages[index - 1])}
     {#if passage.page && passage.page !== before?.page}<p class="eyebrow">Page {passage.page}</p>{/if}
     {#if passage.heading && passage.heading !== before?.heading}<p class="text-sm font-semibold">{passage.heading}</p>{/if}
     {#if passage.number === current}

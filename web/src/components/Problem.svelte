@@ -1,7 +1,6 @@
 <script lang="ts">
   // An error with links to its explanation and trace. The failure of a known `server` has a control for its remedy.
   import OctagonX from "@lucide/svelte/icons/octagon-x";
-  import { link } from "svelte-spa-router";
   import { accountsPage } from "$lib/accounts/api";
   import { ACCOUNT_NEEDED, serverOfAccount } from "$lib/accounts/needed";
   import { errorHref } from "$lib/manual/addresses";
@@ -27,9 +26,9 @@
     {/if}
     <p class="text-muted mt-1 flex flex-wrap gap-x-3 text-xs">
       {#if problem?.code}<a class="link" href={errorHref(problem.code)} target="_blank" rel="noreferrer">About error {problem.code}</a>{/if}
-      {#if accountServer}<a class="link" href={accountsPage({ connect: accountServer })} use:link>Connect account</a>{/if}
+      {#if accountServer}<a class="link" href="#{accountsPage({ connect: accountServer })}">Connect account</a>{/if}
       {#if problem?.correlationId && session.may("operator")}
-        <a class="link" href="/console/traces/{problem.correlationId}" use:link>View trace</a>
+        <a class="link" href="#/console/traces/{problem.correlationId}">View trace</a>
       {/if}
     </p>
   </div>

@@ -13,11 +13,15 @@
   import WithCode from "./WithCode.svelte";
 
   /** `subject` is a server or an actor. It is empty for a server that is not saved yet. */
-  type About = Pick<Attention, "subject" | "node" | "tool" | "duration_ms">;
+  type About = Pick<Attention, "subject" | "node" | "tool" | "duration_ms"> & { code?: string };
   type Props = { remedy: Remedy; about: About; onchanged?: () => void; buttonClass?: string; adviceClass?: string };
   let { remedy, about, onchanged = () => {}, buttonClass, adviceClass }: Props = $props();
 
-  const { subject, node, tool, duration_ms } = $derived(about);
+  /** The warnings whose cause is in the server's log. */
+  const CODES_OF_LOG = ["server_crashing", "tools_lost"];
+
+  const { subject, node, tool, duration_ms, code = "" } = $derived(about);
+  const showsLog = $derived(CODES_OF_LOG.includes(code) && (session.may("operator") || session.manages([subject])));
   const isAdmin = session.may("admin");
   const change = (request: () => Promise<unknown>) => () => request().then(onchanged, (error) => toasts.failed("Nothing was changed", error));
   const openDialog = () => (remedyDialog.current = { remedy, server: subject, onsaved: onchanged });
@@ -30,7 +34,7 @@
     log_in: subject && isAdmin && (() => logInAt(subject)),
     expect_duration: change(() => put(path`/servers/${subject}/tools/${tool ?? ""}/expected-duration`, { duration_ms })),
     resume_actor: change(() => post(withQuery(path`/actors/${subject}/resume`, { node }))),
-    open_server: subject && serverHref(subject),
+    open_server: subject && serverHref(subject) + (showsLog ? "/log" : ""),
     open_client: clientHref(remedy.target ?? ""),
     open_actor: actorHref(subject, node),
     open_node: nodeHref(cluster.nameOf(node)),

@@ -33,7 +33,7 @@
       {#each table.rows.slice(0, rowsShown) as row, index (index)}
         <tr>
           {#each table.columns as column (column)}
-            {@const text = show(row[column])}
+            {const text = $derived(show(row[column]))}
             <td class={["max-w-80 align-top break-words", numbers.has(column) && "num"]} title={text.length > CELL_CHARS_MAX ? text.slice(0, 2000) : undefined}>{short(text)}</td>
           {/each}
         </tr>

@@ -76,7 +76,7 @@
 {/snippet}
 
 {#if field.kind === "object"}
-  {@const members = (value ?? {}) as Record<string, unknown>}
+  {const members = $derived((value ?? {}) as Record<string, unknown>)}
   <svelte:element this={isRoot ? "div" : "fieldset"} class={isRoot ? "space-y-4" : "border-line space-y-4 rounded-lg border p-3"}>
     {#if !isRoot}
       <legend class="px-1 text-sm font-medium">{shown}{#if required}<span class="text-bad"> *</span>{/if}</legend>
@@ -95,7 +95,7 @@
     {#if isRoot && field.properties.length === 0}<p class="text-muted text-sm">No arguments</p>{/if}
   </svelte:element>
 {:else if field.kind === "array"}
-  {@const items = Array.isArray(value) ? value : []}
+  {const items = $derived(Array.isArray(value) ? value : [])}
   <div role="group" aria-labelledby="{id}-label">
     {@render caption(undefined)}
     <ul class="space-y-2">

@@ -17,7 +17,7 @@
   import Sun from "@lucide/svelte/icons/sun";
   import Users from "@lucide/svelte/icons/users";
   import WifiOff from "@lucide/svelte/icons/wifi-off";
-  import Router, { link, router } from "svelte-spa-router";
+  import Router, { router } from "svelte-spa-router";
   import { approvals } from "$lib/approvals/approvals.svelte";
   import { cluster } from "$lib/console/cluster.svelte";
   import { plural, shortId } from "$lib/format";
@@ -100,12 +100,11 @@
     <nav aria-label="Main" class="flex-1 md:w-full">
       <ul class="flex justify-around md:flex-col md:gap-1 md:px-1.5">
         {#each places as place (place.href)}
-          {@const current = here === place}
-          {@const waiting = place.href === "/approvals" ? toDecide : 0}
+          {const current = $derived(here === place)}
+          {const waiting = $derived(place.href === "/approvals" ? toDecide : 0)}
           <li>
             <a
-              href={place.href}
-              use:link
+              href="#{place.href}"
               aria-current={current ? "page" : undefined}
               class={[
                 "text-2xs flex flex-col items-center gap-1 rounded-lg px-0.5 py-2 font-medium transition-colors sm:px-3 md:px-0 md:py-2.5",
@@ -152,12 +151,12 @@
           </div>
         </fieldset>
         <div class="border-line border-t pt-1">
-          <a class="btn btn-quiet w-full justify-start" href="/accounts" use:link onclick={close}><Plug class="size-4" aria-hidden="true" />My accounts</a>
-          <a class="btn btn-quiet w-full justify-start" href={session.may("admin") ? "/access/keys" : "/keys"} use:link onclick={close}>
+          <a class="btn btn-quiet w-full justify-start" href="#/accounts" onclick={close}><Plug class="size-4" aria-hidden="true" />My accounts</a>
+          <a class="btn btn-quiet w-full justify-start" href="#{session.may("admin") ? "/access/keys" : "/keys"}" onclick={close}>
             <KeyRound class="size-4" aria-hidden="true" />API keys and clients
           </a>
-          <a class="btn btn-quiet w-full justify-start" href="/limits" use:link onclick={close}><Gauge class="size-4" aria-hidden="true" />My limits</a>
-          <a class="btn btn-quiet w-full justify-start" href="/approvals" use:link onclick={close}><ShieldQuestion class="size-4" aria-hidden="true" />Approvals</a>
+          <a class="btn btn-quiet w-full justify-start" href="#/limits" onclick={close}><Gauge class="size-4" aria-hidden="true" />My limits</a>
+          <a class="btn btn-quiet w-full justify-start" href="#/approvals" onclick={close}><ShieldQuestion class="size-4" aria-hidden="true" />Approvals</a>
           <a class="btn btn-quiet w-full justify-start md:hidden" href={helpHref(location)} onclick={close}><BookOpen class="size-4" aria-hidden="true" />Manual</a>
           <button
             type="button"

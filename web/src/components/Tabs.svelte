@@ -17,7 +17,7 @@
 <nav aria-label={label} class="scroll-x border-line -mb-px border-b">
   <ul class="flex gap-1">
     {#each tabs as tab (tab.href)}
-      {@const current = isCurrent(tab)}
+      {const current = $derived(isCurrent(tab))}
       <li>
         <a
           href="#{tab.href}{query}"

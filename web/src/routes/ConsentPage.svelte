@@ -6,6 +6,7 @@
   import { askedFor, session } from "$lib/session.svelte";
   import type { Consent, ConsentAnswer } from "$lib/types";
   import { visibleText } from "$lib/visible-text";
+  import GroupCheckbox from "../components/GroupCheckbox.svelte";
   import Loading from "../components/Loading.svelte";
   import Logo from "../components/Logo.svelte";
   import Problem from "../components/Problem.svelte";
@@ -86,9 +87,9 @@
       {:else if !consent.data}
         <Loading label="Checking the request" />
       {:else}
-        {@const { site, redirect_site, is_local, address, servers = [], refusal, return_url } = consent.data}
-        {@const reached = isChoosing ? chosen : servers}
-        {@const isForAllServers = !/\/mcp\/(servers|virtual)\/[^/]+$/.test(address)}
+        {const { site, redirect_site, is_local, address, servers = [], refusal, return_url } = $derived(consent.data)}
+        {const reached = $derived(isChoosing ? chosen : servers)}
+        {const isForAllServers = $derived(!/\/mcp\/(servers|virtual)\/[^/]+$/.test(address))}
         <dl class="grid grid-cols-[max-content_1fr] gap-x-4 gap-y-2">
           <dt class="text-muted">Client's site</dt>
           <dd class="font-semibold">{site}</dd>
@@ -119,7 +120,7 @@
             {#if isChoosing}
               <fieldset class="border-line max-h-48 space-y-2 overflow-y-auto rounded-lg border p-3" aria-label="Servers">
                 {#each servers as server (server)}
-                  <label class="flex items-center gap-2"><input type="checkbox" value={server} bind:group={chosen} />{server}</label>
+                  <label class="flex items-center gap-2"><GroupCheckbox value={server} all={servers} bind:chosen />{server}</label>
                 {/each}
               </fieldset>
             {/if}

@@ -97,7 +97,7 @@
             <input id="key" class="field font-mono" type="password" autocomplete="off" spellcheck="false" placeholder="trp_…" aria-describedby="key-hint" bind:value={key} {@attach (input) => input.focus()} />
             <p id="key-hint" class="hint">No key? Open the login link that Troupe prints when it starts, or ask your administrator for a login link. Administrators create links with <code class="font-mono">troupe user invite NAME</code>, or with <code class="font-mono">troupe key login-link</code> for themselves.</p>
           </div>
-          <button type="submit" class="btn w-full" class:btn-primary={!options?.account_url} disabled={busy || key.trim() === ""}>{busy ? "Signing in …" : "Sign in"}</button>
+          <button type="submit" class={["btn w-full", !options?.account_url && "btn-primary"]} disabled={busy || key.trim() === ""}>{busy ? "Signing in …" : "Sign in"}</button>
         </form>
       {/if}
     </div>

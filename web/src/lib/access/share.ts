@@ -4,6 +4,12 @@ import { accessRules, groups, keys, users } from "./api";
 import type { Known } from "./known";
 import { bareNameProblem, callersOf, withPrefixes } from "./rules";
 
+export class ShareError extends Error {
+  constructor(readonly problem: string) {
+    super(`Share with: ${problem}`);
+  }
+}
+
 /** What is wrong with the first caller that does not exist. Clients have no list. */
 export function shareProblem(callers: readonly string[], known: Known): string | undefined {
   const existing = new Set(callersOf(known));
@@ -22,7 +28,7 @@ export async function checkShare(names: readonly string[]): Promise<string[]> {
   const known = { users: namesOf(userList), groups: namesOf(groupList), keys: namesOf(keyList), servers: [] };
   const callers = withPrefixes(names, known);
   const problem = shareProblem(callers, known);
-  if (problem) throw new Error(`Share with: ${problem}`);
+  if (problem) throw new ShareError(problem);
   return callers;
 }
 

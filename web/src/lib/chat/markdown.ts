@@ -62,5 +62,5 @@ export function blocksOfAnswer(): Blocks {
 function sanitize(blocks: string[]): string[] {
   const html = blocks.map((block) => `<div>${block}</div>`).join("");
   const safe = DOMPurify.sanitize(html, { USE_PROFILES: { html: true, mathMl: true }, ADD_ATTR: ["target"], RETURN_DOM_FRAGMENT: true });
-  return [...safe.children].map((block) => block.innerHTML);
+  return Array.from(safe?.children ?? [], (block) => block.innerHTML);
 }

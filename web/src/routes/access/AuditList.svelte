@@ -1,6 +1,5 @@
 <script lang="ts">
   import ScrollText from "@lucide/svelte/icons/scroll-text";
-  import { link } from "svelte-spa-router";
   import { get } from "$lib/api";
   import { moment } from "$lib/format";
   import { Resource } from "$lib/resource.svelte";
@@ -110,7 +109,7 @@
                 <div class="font-mono break-all">{change.field}: {change.from ?? "–"} → {change.to ?? "–"}</div>
               {/each}
               {event.detail ?? ""}
-              {#if event.correlation_id}<a class="link" href="/console/traces/{event.correlation_id}" use:link>View trace</a>{/if}
+              {#if event.correlation_id}<a class="link" href="#/console/traces/{event.correlation_id}">View trace</a>{/if}
             </td>
           </tr>
         {/each}

@@ -53,8 +53,8 @@
       </thead>
       <tbody>
         {#each list.data.groups as group (group.name)}
-          {@const members = group.members}
-          {@const servers = ownList(list.data.rules, `group:${group.name}`)?.except_servers}
+          {const members = $derived(group.members)}
+          {const servers = $derived(ownList(list.data.rules, `group:${group.name}`)?.except_servers)}
           <tr>
             <td class="min-w-40 font-medium break-words">
               {group.name} <Managed table="groups" name={group.name} />
@@ -86,11 +86,11 @@
 </section>
 
 {#if adding || editing}
-  {@const taken = (list.data?.groups ?? []).map((group) => group.name)}
+  {const taken = $derived((list.data?.groups ?? []).map((group) => group.name))}
   <GroupDialog group={editing} {taken} known={list.data?.users ?? []} rules={list.data?.rules ?? []} onclose={() => ((adding = false), (editing = null))} onsaved={list.read} />
 {/if}
 {#if removing}
-  {@const name = removing}
+  {const name = $derived(removing)}
   <Confirm
     title="Remove {name}"
     action="Remove"

@@ -7,6 +7,7 @@
   import { DATA, definitionOf, draftOf, type GuardKind, missingIn } from "$lib/guards/guards";
   import type { Guard, GuardAction, GuardPlace } from "$lib/types";
   import FormDialog from "../../components/FormDialog.svelte";
+  import GroupCheckbox from "../../components/GroupCheckbox.svelte";
   import ListField from "../../components/ListField.svelte";
   import Managed from "../../components/Managed.svelte";
   import WebhookFields from "./WebhookFields.svelte";
@@ -66,7 +67,7 @@
       <legend class="label">Data to find</legend>
       <div class="grid gap-2 sm:grid-cols-2">
         {#each Object.entries(DATA) as [value, text] (value)}
-          <label class="flex items-start gap-2 text-sm"><input type="checkbox" class="mt-1" {value} bind:group={draft.find} /><span class="first-letter:uppercase">{text}</span></label>
+          <label class="flex items-start gap-2 text-sm"><GroupCheckbox class="mt-1" {value} all={Object.keys(DATA)} bind:chosen={draft.find} /><span class="first-letter:uppercase">{text}</span></label>
         {/each}
       </div>
     </fieldset>
@@ -91,7 +92,7 @@
       <legend class="label">Data to check</legend>
       <div class="flex flex-wrap gap-x-5 gap-y-2">
         {#each places as [value, text] (value)}
-          <label class="flex items-center gap-2 text-sm"><input type="checkbox" {value} bind:group={draft.places} />{text}</label>
+          <label class="flex items-center gap-2 text-sm"><GroupCheckbox {value} all={places.map(([place]) => place)} bind:chosen={draft.places} />{text}</label>
         {/each}
       </div>
     </fieldset>

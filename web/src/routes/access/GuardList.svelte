@@ -72,11 +72,11 @@
 </div>
 
 {#if adding || editing}
-  {@const taken = (list.data ?? []).map((guard) => guard.name)}
+  {const taken = $derived((list.data ?? []).map((guard) => guard.name))}
   <GuardDialog guard={editing} {taken} {known} onclose={() => ((adding = false), (editing = null))} onsaved={list.read} />
 {/if}
 {#if removing}
-  {@const name = removing}
+  {const name = $derived(removing)}
   <Confirm
     title="Remove {name}"
     action="Remove"

@@ -84,7 +84,7 @@
       </thead>
       <tbody>
         {#each found.slice(0, rows) as key (key.id)}
-          {@const isExpired = key.expires_at != null && Date.parse(key.expires_at) <= now()}
+          {const isExpired = $derived(key.expires_at != null && Date.parse(key.expires_at) <= now())}
           <tr {...key.name === client?.key && MARKED}>
             <td class="max-w-64 min-w-28 break-words">
               {#if hasAll}<a class="link font-medium" href={clientHref(`key:${key.name}`)}>{key.name}</a>{:else}<span class="font-medium">{key.name}</span>{/if}

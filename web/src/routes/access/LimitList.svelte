@@ -68,9 +68,9 @@
       </thead>
       <tbody>
         {#each list.data as limit (limit.name)}
-          {@const usage = usageText(limit)}
-          {@const part = usedPart(limit)}
-          {@const client = clientOf(limit)}
+          {const usage = $derived(usageText(limit))}
+          {const part = $derived(usedPart(limit))}
+          {const client = $derived(clientOf(limit))}
           <tr {...limit.name === param("show") && MARKED_IN_VIEW}>
             <td class="min-w-32 break-words">
               <span class="font-medium">{limit.name}</span> <Managed table="limits" name={limit.name} />
@@ -98,11 +98,11 @@
 </section>
 
 {#if adding || editing}
-  {@const taken = (list.data ?? []).map((limit) => limit.name)}
+  {const taken = $derived((list.data ?? []).map((limit) => limit.name))}
   <LimitDialog limit={editing} {taken} {known} onclose={() => ((adding = false), (editing = null))} onsaved={list.read} />
 {/if}
 {#if removing}
-  {@const name = removing}
+  {const name = $derived(removing)}
   <Confirm
     title="Remove {name}"
     action="Remove"

@@ -32,7 +32,7 @@
     </thead>
     <tbody>
       {#each usedUpFirst as limit (`${limit.name}/${limit.key}`)}
-        {@const href = `#/access/limits?show=${encodeURIComponent(limit.name)}`}
+        {const href = $derived(`#/access/limits?show=${encodeURIComponent(limit.name)}`)}
         <tr>
           <td class="min-w-24 wrap-anywhere">
             {#if session.readsRecords}<a class="link font-medium" {href}>{limit.name}</a>{:else}<span class="font-medium">{limit.name}</span>{/if}

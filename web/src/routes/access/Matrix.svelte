@@ -1,6 +1,6 @@
 <script lang="ts">
   // What the access rules add up to: for each group, or for one user or key.
-  import { link, push } from "svelte-spa-router";
+  import { push } from "svelte-spa-router";
   import { accessRules } from "$lib/access/api";
   import { NOTHING_KNOWN, readKnown } from "$lib/access/known";
   import { callerNames } from "$lib/access/names";
@@ -55,7 +55,7 @@
     {#if caller === undefined}
       <p class="text-muted text-xs">Each column is a user who is in this group only. Rules for single users, keys and roles can add exceptions.</p>
     {:else if !of}
-      <a class="link text-xs" href="/access/matrix" use:link>Show all groups</a>
+      <a class="link text-xs" href="#/access/matrix">Show all groups</a>
     {/if}
   </div>
   <div class="flex flex-wrap items-end gap-3 p-4" hidden={of !== undefined}>
@@ -87,12 +87,12 @@
       </thead>
       <tbody>
         {#each rows as { name, index } (name)}
-          {@const href = name.startsWith("virtual/") ? session.may("admin") && `#/registry/${name}` : hrefOf(name)}
+          {const href = $derived(name.startsWith("virtual/") ? session.may("admin") && `#/registry/${name}` : hrefOf(name))}
           <tr>
             <td role="rowheader" class="bg-surface sticky left-0 font-medium">{#if href}<a class="link" {href}>{name}</a>{:else}{name}{/if}</td>
             {#each columns as column (column.caller)}
-              {@const calls = column.calls[index]}
-              {@const deciding = (column.rules[index] ?? []).flatMap((id) => rules.data?.get(id) ?? [])}
+              {const calls = $derived(column.calls[index])}
+              {const deciding = $derived((column.rules[index] ?? []).flatMap((id) => rules.data?.get(id) ?? []))}
               <td class={calls === "all" ? "bg-ok-soft text-ok" : calls ? "bg-warn-soft min-w-40 text-xs" : "text-muted"}>
                 {#if deciding[0] && !caller}<a class="underline" href="#/access/rules?show={deciding[0].id}">{calls || "none"}</a>{:else}{calls || "none"}{/if}
               </td>

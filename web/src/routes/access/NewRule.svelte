@@ -11,6 +11,7 @@
   import { session } from "$lib/session.svelte";
   import type { AccessImpact, AccessRule, NewAccessRule, RuleEffect, ToolAnnotation } from "$lib/types";
   import FormDialog from "../../components/FormDialog.svelte";
+  import GroupCheckbox from "../../components/GroupCheckbox.svelte";
   import ListField from "../../components/ListField.svelte";
   import Managed from "../../components/Managed.svelte";
   import Impact from "./Impact.svelte";
@@ -121,7 +122,7 @@
       <legend class="label">Tool annotations</legend>
       <div class="flex flex-wrap gap-x-5 gap-y-2">
         {#each Object.entries(ANNOTATIONS) as [value, text] (value)}
-          <label class="flex items-center gap-2 text-sm"><input type="checkbox" {value} bind:group={annotations} />{text}</label>
+          <label class="flex items-center gap-2 text-sm"><GroupCheckbox {value} all={Object.keys(ANNOTATIONS)} bind:chosen={annotations} />{text}</label>
         {/each}
       </div>
       <p id="{id}-annotations-hint" class="hint">Optional. Restricts the rule to tools with a selected annotation. Tools without annotations count as not read-only, destructive and open world.</p>

@@ -99,7 +99,7 @@
   <NewRule edited={editing} taken={(rules.data ?? []).flatMap(({ name }) => name ?? [])} {known} onclose={() => ((adding = false), (editing = null))} onadded={read} />
 {/if}
 {#if removing}
-  {@const rule = removing}
+  {const rule = $derived(removing)}
   <Confirm
     title="Remove access rule"
     action="Remove"

@@ -24,6 +24,6 @@
 {#if rule.effect === "ask"}<span class="text-muted block text-xs break-words">Approvers: {approversText(rule)}</span>{/if}
 {#if condition}<span class="text-muted block font-mono text-xs break-words">{condition}</span>{/if}
 {#if rule.expires_at}
-  {@const hasEnded = Date.parse(rule.expires_at) <= now()}
+  {const hasEnded = $derived(Date.parse(rule.expires_at) <= now())}
   <span class={["block text-xs", hasEnded ? "text-warn" : "text-muted"]}>{hasEnded ? "Ended" : "Ends"} {moment(rule.expires_at)}</span>
 {/if}

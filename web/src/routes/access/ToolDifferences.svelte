@@ -23,11 +23,11 @@
   <p class="text-muted text-sm">The definition is too long to be shown.</p>
 {:else}
   {#each members as { name, accepted, changed } (name)}
-    {@const parts = isText(accepted) && isText(changed) ? partsOf(textOf(accepted), textOf(changed)) : null}
-    {@const sides = [
+    {const parts = $derived(isText(accepted) && isText(changed) ? partsOf(textOf(accepted), textOf(changed)) : null)}
+    {const sides = $derived([
       { title: "Accepted version", value: accepted, text: parts?.before, mark: "bg-bad-soft", marks: removedFrom(accepted, changed) },
       { title: "New version", value: changed, text: parts?.after, mark: "bg-warn-soft", marks: differences(accepted, changed).changed },
-    ]}
+    ])}
     <section aria-label={name}>
       <h3 class="label">{name}</h3>
       <div class="grid gap-3 md:grid-cols-2">

@@ -112,9 +112,9 @@
       </thead>
       <tbody>
         {#each found.slice(0, rows) as user (user.id)}
-          {@const memberships = user.member_of}
-          {@const servers = ownList(list.data.rules, `user:${user.name}`)?.except_servers}
-          {@const hasEnded = user.expires_at != null && Date.parse(user.expires_at) <= now()}
+          {const memberships = $derived(user.member_of)}
+          {const servers = $derived(ownList(list.data.rules, `user:${user.name}`)?.except_servers)}
+          {const hasEnded = $derived(user.expires_at != null && Date.parse(user.expires_at) <= now())}
           <tr>
             <td class="w-full max-w-0 min-w-40 sm:w-1/3">
               <span class="flex items-center gap-2">
@@ -138,7 +138,7 @@
                 <Menu label="Actions for {user.name}" triggerClass="btn btn-quiet btn-small btn-icon">
                   {#snippet trigger()}<EllipsisVertical class="size-4" aria-hidden="true" />{/snippet}
                   {#snippet children(close)}
-                    {@const item = "btn btn-quiet w-full justify-start"}
+                    {const item = "btn btn-quiet w-full justify-start"}
                     <button type="button" class={item} onclick={() => (close(), (editing = user))}>Edit</button>
                     {#if hasEnded}
                       <button type="button" class={item} onclick={() => (close(), (editing = user))}>Change end date</button>
@@ -165,21 +165,21 @@
 </section>
 
 {#if adding || editing}
-  {@const names = (list.data?.groups ?? []).map((group) => group.name)}
-  {@const accounts = (list.data?.users ?? []).filter((user) => user.created_by.startsWith(ACCOUNT) && user !== editing).map((user) => user.name)}
+  {const names = $derived((list.data?.groups ?? []).map((group) => group.name))}
+  {const accounts = $derived((list.data?.users ?? []).filter((user) => user.created_by.startsWith(ACCOUNT) && user !== editing).map((user) => user.name))}
   <UserDialog user={editing} groups={names} {accounts} rules={list.data?.rules ?? []} onclose={() => ((adding = false), (editing = null))} onsaved={editing ? list.read : added} />
 {/if}
 {#if inviting}<InviteUser name={inviting} onclose={() => (inviting = null)} />{/if}
 {#if owner}<NewKey {owner} onclose={() => (owner = null)} />{/if}
 {#if deactivating}
-  {@const name = deactivating}
+  {const name = $derived(deactivating)}
   <Confirm title="Deactivate {name}" action="Deactivate" onclose={() => (deactivating = null)} onconfirm={() => setDeactivated(name, true)}>
     <Managed table="users" {name} warns />
     <p>All nodes refuse the keys, sessions and accounts of {name} and close open connections. You can activate {name} again at any time.</p>
   </Confirm>
 {/if}
 {#if removing}
-  {@const name = removing}
+  {const name = $derived(removing)}
   <Confirm
     title="Remove {name}"
     action="Remove"

@@ -122,7 +122,7 @@
     {/if}
   </div>
   {#if returned && interrupted && !isComplete(returned, interrupted)}
-    {@const account = interrupted}
+    {const account = $derived(interrupted)}
     <Problem error={new Error(`The login to ${account.title} was not completed.`)} what="Account not connected" again={() => connect(account)} />
   {/if}
   {#if wanted !== null && list.data && !connecting}
@@ -155,7 +155,7 @@
   {/key}
 {/if}
 {#if disconnecting}
-  {@const { server, title } = disconnecting}
+  {const { server, title } = $derived(disconnecting)}
   <Confirm
     title="Disconnect {title} account"
     action="Disconnect"

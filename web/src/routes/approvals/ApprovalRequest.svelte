@@ -1,7 +1,6 @@
 <script lang="ts">
   // A tool call that requires approval: caller, tool and arguments, and the decision.
   import { tick } from "svelte";
-  import { link } from "svelte-spa-router";
   import { readText } from "$lib/access/rules";
   import { approvals } from "$lib/approvals/approvals.svelte";
   import { callerText, canDecide, progressText } from "$lib/approvals/requests";
@@ -68,7 +67,7 @@
       <h3 id="{id}-title" class="text-sm font-semibold break-words"><code class="font-mono">{approval.tool}</code> on {approval.server} <span class="font-normal">for {caller}</span></h3>
       <p class="text-muted mt-0.5 text-xs">
         Requested {moment(approval.asked_at)}{#if exists && approval.state === "pending"}, expires {moment(approval.expires_at)}{/if}
-        {#if session.may("admin")}· <a class="link" href="/access/rules?rule={approval.rule}" use:link>View access rule</a>{/if}
+        {#if session.may("admin")}· <a class="link" href="#/access/rules?rule={approval.rule}">View access rule</a>{/if}
       </p>
     </div>
     {#if exists || approval.state !== "pending"}<StatusBadge status={approval.state} />{:else}<StatusBadge status="closed" />{/if}

@@ -2,7 +2,6 @@
   // Tool calls that require approval: those that the signed-in person can decide, and the person's own.
   import ShieldCheck from "@lucide/svelte/icons/shield-check";
   import { untrack } from "svelte";
-  import { link } from "svelte-spa-router";
   import { approvals } from "$lib/approvals/approvals.svelte";
   import { keepPlaces } from "$lib/approvals/requests";
   import { session } from "$lib/session.svelte";
@@ -45,7 +44,7 @@
         {#if shown.length === 0}
           <Empty title="No calls to approve" icon={ShieldCheck}>
             Access rules can require a person to approve tool calls. The calls that you can approve appear here.
-            {#if session.may("admin")}<a class="link" href="/access/rules" use:link>Add an access rule</a> to require approval.{/if}
+            {#if session.may("admin")}<a class="link" href="#/access/rules">Add an access rule</a> to require approval.{/if}
           </Empty>
         {:else}
           <div class="divide-line divide-y">
@@ -61,7 +60,7 @@
           </section>
         {/if}
       {/each}
-      {#if session.may("admin")}<p class="text-muted px-1 text-xs">All decisions are in the <a class="link" href="/access/audit" use:link>audit log</a>.</p>{/if}
+      {#if session.may("admin")}<p class="text-muted px-1 text-xs">All decisions are in the <a class="link" href="#/access/audit">audit log</a>.</p>{/if}
     {:else if !approvals.error}
       <Loading label="Loading approvals" />
     {/if}

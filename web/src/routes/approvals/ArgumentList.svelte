@@ -14,7 +14,7 @@
 {:else}
   <dl class="grid grid-cols-[fit-content(40%)_minmax(0,1fr)] gap-x-4 gap-y-1.5 text-sm">
     {#each rows as { name, text, isJson } (name)}
-      {@const font = isJson ? "font-mono text-xs leading-5" : ""}
+      {const font = $derived(isJson ? "font-mono text-xs leading-5" : "")}
       <dt class="text-muted break-words"><bdi>{name}</bdi></dt>
       <dd>
         {#if whole}

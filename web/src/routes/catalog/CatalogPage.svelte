@@ -54,7 +54,7 @@
           {#if categories.data?.length}
             <nav class="border-line flex flex-wrap gap-1 border-b p-3" aria-label="Categories">
               {#each ["", ...categories.data] as search (search)}
-                {@const isCurrent = search === param("search")}
+                {const isCurrent = $derived(search === param("search"))}
                 <a class={["btn btn-small", isCurrent && "bg-accent-soft border-accent"]} aria-current={isCurrent} href="#{withParams({ search })}">{search || "All"}</a>
               {/each}
             </nav>
@@ -78,7 +78,7 @@
                     {#if installed_as[0]}
                       <a class="btn btn-small" href={serverHref(installed_as[0])} aria-label="Open {installed_as[0]}">Open</a>
                     {:else if distributions.length > 0}
-                      {@const action = isAdmin ? "Install" : "Request"}
+                      {const action = $derived(isAdmin ? "Install" : "Request")}
                       <button type="button" class="btn btn-small" aria-label="{action} {name}" onclick={() => (opened = { entry: { name, catalog }, atOnce: true })}>{action}</button>
                     {/if}
                   </li>

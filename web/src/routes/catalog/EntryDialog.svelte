@@ -133,7 +133,7 @@
             </div>
           </div>
           <InputFields inputs={setup?.inputs ?? []} bind:values />
-          <ShareField bind:callers={sharedWith} />
+          <ShareField bind:callers={sharedWith} formError={error} />
           {#if isProcess}
             <details open={!hasSandbox}>
               <summary class="text-muted">Variables, arguments and permissions</summary>

@@ -14,8 +14,8 @@
 </script>
 
 {#each inputs as input, index (input.name)}
-  {@const choices = input.format === "boolean" ? ["true", "false"] : input.choices}
-  {@const field = { id: `${id}-${index}`, class: "field font-mono text-xs", required: input.is_required, "aria-describedby": `${id}-${index}-hint` }}
+  {const choices = $derived(input.format === "boolean" ? ["true", "false"] : input.choices)}
+  {const field = $derived({ id: `${id}-${index}`, class: "field font-mono text-xs", required: input.is_required, "aria-describedby": `${id}-${index}-hint` })}
   <div>
     <label class="label break-words" for={field.id}>{input.name}{input.is_required ? "" : " (optional)"}</label>
     {#if choices.length > 0}

@@ -44,6 +44,6 @@
   {#if check.error}<div class="p-4"><Problem error={check.error} /></div>{/if}
 </section>
 {#if upgrading}
-  {@const { server, latest } = upgrading}
+  {const { server, latest } = $derived(upgrading)}
   <UpgradeDialog name={server} version={latest ?? undefined} onclose={() => (upgrading = null)} ondone={() => upgraded(server)} />
 {/if}

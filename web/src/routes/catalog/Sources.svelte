@@ -86,7 +86,7 @@
   </form>
 </section>
 {#if removing}
-  {@const name = removing}
+  {const name = $derived(removing)}
   <Confirm title="Remove the catalogue {name}" action="Remove" onclose={() => (removing = null)} onconfirm={() => catalogs.remove(name).then(onchanged)}>
     <Managed table="catalogs" {name} warns />
     <p>The servers that were installed from this catalogue stay, but get no upgrades or warnings.</p>

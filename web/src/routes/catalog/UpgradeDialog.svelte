@@ -50,7 +50,7 @@
   <form id="{id}-form" class="space-y-4 text-sm" onsubmit={submit}>
     <Managed table="servers" {name} warns />
     {#if report.data}
-      {@const { from, to, endpoint, permissions, tools, notes } = report.data}
+      {const { from, to, endpoint, permissions, tools, notes } = $derived(report.data)}
       <p>From version {from} to {to}. The installed version runs until the other one has passed its test.</p>
       <dl class="divide-line divide-y">
         {#each Object.entries({ "Command or URL": endpoint, Inputs: report.data.inputs, Permissions: permissions, Tools: tools }) as [term, difference] (term)}

@@ -1,7 +1,7 @@
 <script lang="ts">
   // For calls that require an account of the person: leads to the page that connects it, and afterwards repeats the question.
   import Plug from "@lucide/svelte/icons/plug";
-  import { link, router } from "svelte-spa-router";
+  import { router } from "svelte-spa-router";
   import { accounts, accountsPage } from "$lib/accounts/api";
   import { isConnectedSince } from "$lib/accounts/needed";
   import { polled } from "$lib/polled.svelte";
@@ -37,7 +37,7 @@
           <Plug class="text-muted mt-0.5 size-4 shrink-0" aria-hidden="true" />
           <span class="min-w-0 break-words"><strong class="font-semibold">{accountAt(server)?.title ?? server}</strong> requires your own account.</span>
         </p>
-        <a class="btn btn-primary" href={accountsPage({ connect: server, chat })} use:link>Connect account</a>
+        <a class="btn btn-primary" href="#{accountsPage({ connect: server, chat })}">Connect account</a>
       </div>
     {:else}
       <div class="flex flex-wrap items-center gap-x-4 gap-y-3">

@@ -74,7 +74,7 @@
 </Menu>
 {#if seeing}<ScreenNow onclose={() => (seeing = false)} />{/if}
 {#if shot}
-  {@const taken = shot}
+  {const taken = $derived(shot)}
   <ScreenPreview
     shot={taken}
     onuse={() => {

@@ -3,7 +3,7 @@
   import Plus from "@lucide/svelte/icons/plus";
   import UserPen from "@lucide/svelte/icons/user-pen";
   import { untrack } from "svelte";
-  import { link, push } from "svelte-spa-router";
+  import { push } from "svelte-spa-router";
   import { ProblemError } from "$lib/api";
   import { conversations, OpenConversation } from "$lib/chat/conversations.svelte";
   import { forgetDraft, keepDraft, readDraft } from "$lib/chat/drafts";
@@ -254,7 +254,7 @@
         <PanelLeft class="size-4" aria-hidden="true" />
       </button>
       <p class="min-w-0 flex-1 truncate text-sm font-semibold"><bdi>{title}</bdi></p>
-      <a href="/chat" use:link class="btn btn-quiet btn-icon" aria-label="New conversation"><Plus class="size-4" aria-hidden="true" /></a>
+      <a href="#/chat" class="btn btn-quiet btn-icon" aria-label="New conversation"><Plus class="size-4" aria-hidden="true" /></a>
     </header>
     {#if conversation}
       {#key conversation.id}
@@ -264,7 +264,7 @@
       <Welcome {listening} usesAllTools={!forNew.virtual_server} onask={ask} />
     {/if}
     {#if conversation}
-      {@const id = conversation.id}
+      {const id = $derived(conversation.id)}
       <div class="mx-auto w-full max-w-3xl shrink-0 px-3 md:px-6">
         {#if fullId === id}
           <div class="bg-warn-soft mb-2 flex flex-wrap items-center gap-2 rounded-lg p-3 text-sm" role="alert">

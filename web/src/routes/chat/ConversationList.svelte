@@ -8,7 +8,6 @@
   import Plus from "@lucide/svelte/icons/plus";
   import ShieldQuestion from "@lucide/svelte/icons/shield-question-mark";
   import Trash2 from "@lucide/svelte/icons/trash-2";
-  import { link } from "svelte-spa-router";
   import { approvals } from "$lib/approvals/approvals.svelte";
   import { conversations } from "$lib/chat/conversations.svelte";
   import { type Group, groupsOf } from "$lib/chat/days";
@@ -88,11 +87,11 @@
 
 <div class="border-line space-y-2 border-b p-3">
   <div class="flex gap-2">
-    <a href="/chat" use:link class="btn flex-1"><Plus class="size-4" aria-hidden="true" />New conversation</a>
-    <a href="/documents" use:link class="btn btn-icon" aria-label="Documents" title="Documents"><Library class="size-4" aria-hidden="true" /></a>
+    <a href="#/chat" class="btn flex-1"><Plus class="size-4" aria-hidden="true" />New conversation</a>
+    <a href="#/documents" class="btn btn-icon" aria-label="Documents" title="Documents"><Library class="size-4" aria-hidden="true" /></a>
   </div>
   {#if approvals.own.length > 0}
-    <a href="/approvals" use:link class="bg-warn-soft text-warn flex items-center gap-2 rounded-lg px-3 py-2 text-xs font-medium hover:underline">
+    <a href="#/approvals" class="bg-warn-soft text-warn flex items-center gap-2 rounded-lg px-3 py-2 text-xs font-medium hover:underline">
       <ShieldQuestion class="size-4 shrink-0" aria-hidden="true" />{plural(approvals.own.length, "of your calls waits", "of your calls wait")} for approval
     </a>
   {/if}
@@ -126,7 +125,7 @@
                 />
               </form>
             {:else}
-              <a href="/chat/{item.id}" use:link aria-current={item.id === current ? "page" : undefined} class="min-w-0 flex-1 rounded-lg px-3 py-2">
+              <a href="#/chat/{item.id}" aria-current={item.id === current ? "page" : undefined} class="min-w-0 flex-1 rounded-lg px-3 py-2">
                 <span class="flex items-center gap-1.5 text-sm font-medium">
                   {#if item.pinned}<Pin class="text-accent size-3 shrink-0" aria-label="Pinned" />{/if}
                   <span class="truncate"><bdi>{item.title || "New conversation"}</bdi></span>
@@ -187,7 +186,7 @@
 </div>
 
 {#if deleting}
-  {@const target = deleting}
+  {const target = $derived(deleting)}
   <Confirm title="Delete conversation" action="Delete" onconfirm={() => remove(target.id)} onclose={() => (deleting = null)}>
     <p>“<bdi>{target.title || "New conversation"}</bdi>” and its answers are deleted permanently.</p>
   </Confirm>

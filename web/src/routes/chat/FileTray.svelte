@@ -24,7 +24,7 @@
       </li>
     {/if}
     {#each attachments.items as file (file.key)}
-      {@const going = file.stage !== "ready" && file.stage !== "failed"}
+      {const going = $derived(file.stage !== "ready" && file.stage !== "failed")}
       <li class={["bg-raised relative flex w-60 max-w-full items-center gap-2 overflow-hidden rounded-lg border p-1.5 text-sm", file.stage === "failed" ? "border-bad/50" : "border-line"]}>
         {#if file.preview}
           <img src={file.preview} alt="" class="size-9 shrink-0 rounded object-cover" />

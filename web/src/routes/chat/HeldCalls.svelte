@@ -1,7 +1,6 @@
 <script lang="ts">
   // The calls of a turn that wait for an approver, and the decisions.
   import ShieldQuestion from "@lucide/svelte/icons/shield-question-mark";
-  import { link } from "svelte-spa-router";
   import { approvals } from "$lib/approvals/approvals.svelte";
   import { canDecide, heldCalls, isOwn, progressText } from "$lib/approvals/requests";
   import { isFinal } from "$lib/chat/turns";
@@ -48,7 +47,7 @@
       {:else if held.some(({ approval }) => approval?.state === "pending")}
         <p class="text-muted min-w-0 flex-1 basis-56">Waiting for an approver. You can continue in another conversation.</p>
       {/if}
-      <a class="link text-xs" href="/approvals" use:link>Approvals</a>
+      <a class="link text-xs" href="#/approvals">Approvals</a>
     </div>
   </section>
 {/if}

@@ -2,7 +2,6 @@
   // For administrators: proposes the language models on the node's machine. Only a click connects one.
   import Sparkles from "@lucide/svelte/icons/sparkles";
   import { onDestroy } from "svelte";
-  import { link } from "svelte-spa-router";
   import { connectModel, findLocalModels, type LocalModels } from "$lib/chat/local-models";
   import { readModelChoices } from "$lib/chat/models";
   import { owned } from "$lib/resource.svelte";
@@ -42,13 +41,13 @@
     {#if !chosen}
       A language model understands any wording and language, and combines tools.
     {:else if found.data?.isOneMachine}
-      {chosen.program} on Troupe's machine has the language model <strong class="text-ink font-medium">{chosen.model}</strong>. Connect it for all users, or <a class="link" href="/settings" use:link>use another provider</a>.
+      {chosen.program} on Troupe's machine has the language model <strong class="text-ink font-medium">{chosen.model}</strong>. Connect it for all users, or <a class="link" href="#/settings">use another provider</a>.
     {:else}
       {chosen.program} on this node's machine has the language model <strong class="text-ink font-medium">{chosen.model}</strong>. Connect it with a URL that the other nodes can reach, too.
     {/if}
   {/snippet}
   {#if chosen && found.data?.isOneMachine}
-    {@const { url, model } = chosen}
+    {const { url, model } = $derived(chosen)}
     <div class="flex max-w-full gap-2">
       {#if models.length > 1}
         <select class="field w-44 min-w-0" aria-label="Language model" disabled={connecting} bind:value={chosenIndex}>
@@ -65,6 +64,6 @@
       <div class="w-full" {@attach (element) => void element.scrollIntoView({ block: "nearest" })}><Problem {error} what="Model not connected" /></div>
     {/if}
   {:else}
-    <a class="btn" href="/settings" use:link>Connect a language model</a>
+    <a class="btn" href="#/settings">Connect a language model</a>
   {/if}
 </SetupStep>

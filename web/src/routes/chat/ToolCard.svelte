@@ -2,7 +2,6 @@
   // One call of a tool: its arguments, its result, its duration.
   import ChevronRight from "@lucide/svelte/icons/chevron-right";
   import { untrack } from "svelte";
-  import { link } from "svelte-spa-router";
   import { errorHref } from "$lib/manual/addresses";
   import { codeOf, previewOf, withoutBase64 } from "$lib/chat/calls";
   import { duration } from "$lib/format";
@@ -67,7 +66,7 @@
           <a class="link text-xs" href={errorHref(call.problem.code)} target="_blank" rel="noreferrer">{call.problem.code}</a>
         </div>
       {/if}
-      <a class="link text-xs" href="/registry/servers/{encodeURIComponent(call.server)}/tools" use:link>Tools of {call.server}</a>
+      <a class="link text-xs" href="#/registry/servers/{encodeURIComponent(call.server)}/tools">Tools of {call.server}</a>
     </div>
   {/if}
 </details>

@@ -2,7 +2,6 @@
   // One question with all that led to its answer.
   import Pencil from "@lucide/svelte/icons/pencil";
   import RefreshCw from "@lucide/svelte/icons/refresh-cw";
-  import { link } from "svelte-spa-router";
   import { ACCOUNT_NEEDED, serversWithoutAccount } from "$lib/accounts/needed";
   import { errorHref } from "$lib/manual/addresses";
   import { aboveForms, piecesOf } from "$lib/chat/answer";
@@ -156,7 +155,7 @@
           </span>
           {#if turn.duration_ms !== null}<span class="tabular-nums">{duration(turn.duration_ms)}</span>{/if}
           {#if turn.usage}<span class="min-w-0 break-words tabular-nums">{usageText(turn.usage)}</span>{/if}
-          {#if session.may("operator")}<a class="link" href="/console/traces/{turn.correlation_id}" use:link>View trace</a>{/if}
+          {#if session.may("operator")}<a class="link" href="#/console/traces/{turn.correlation_id}">View trace</a>{/if}
         </footer>
       {/if}
     </div>

@@ -21,7 +21,7 @@
 
 <ol class="divide-line divide-y text-sm">
   {#each events as event (event.id)}
-    {@const href = objectHref(event)}
+    {const href = $derived(objectHref(event))}
     <li class="flex items-baseline gap-3 px-4 py-2">
       <a class="link shrink-0 text-xs tabular-nums" href={callsAround(event)} title="Calls at this time">{moment(event.at)}</a>
       <p class={["min-w-0 break-words", event.severity !== "info" && "font-medium"]}>{#if href}<a class="hover:text-accent decoration-line-strong underline underline-offset-2" {href}>{event.text}</a>{:else}{event.text}{/if}</p>

@@ -53,7 +53,7 @@
   {:else}
     <ol class="divide-line divide-y">
       {#each found as { id, event } (id)}
-        {@const outcome = outcomeOfStep(event)}
+        {const outcome = $derived(outcomeOfStep(event))}
         <li>
           <details class="group px-4 py-2 text-sm">
             <summary class="flex list-none flex-wrap items-center gap-x-3 gap-y-1 rounded">

@@ -30,7 +30,7 @@
     </select>
   {/if}
   {#each conditions as name (name)}
-    {@const value = param(name)}
+    {const value = $derived(param(name))}
     {#if choices[name] && (value === "" || choices[name].some(([known]) => known === value))}
       <select class="field h-8 w-auto max-w-48 text-xs" aria-label={CONDITIONS[name]} {value} onchange={({ currentTarget }) => push(withParams({ [name]: currentTarget.value }))}>
         <option value="">All {name}s</option>

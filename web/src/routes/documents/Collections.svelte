@@ -40,7 +40,7 @@
 {/if}
 {#if sharing}<ShareCollection collection={sharing} {onchanged} onclose={() => (sharing = null)} />{/if}
 {#if removing}
-  {@const { name, documents } = removing}
+  {const { name, documents } = $derived(removing)}
   <Confirm
     title="Delete collection"
     action="Delete"
@@ -52,7 +52,7 @@
   </Confirm>
 {/if}
 {#if takingOver}
-  {@const name = takingOver}
+  {const name = $derived(takingOver)}
   <Confirm title="Take over collection" action="Take over" onconfirm={() => patch(path`/collections/${name}`, { take_over: true }).then(onchanged)} onclose={() => (takingOver = null)}>
     <p>You become the owner of “<bdi>{name}</bdi>”, and can read its documents. The audit log records this.</p>
   </Confirm>

@@ -3,7 +3,6 @@
   import ArrowLeft from "@lucide/svelte/icons/arrow-left";
   import Library from "@lucide/svelte/icons/library";
   import Upload from "@lucide/svelte/icons/upload";
-  import { link } from "svelte-spa-router";
   import { collectionNameOf, mayRemove, readersOf } from "$lib/documents/access";
   import { inFolder } from "$lib/documents/addresses";
   import { ACCEPTED, collections, documents, removeDocument, searchDocuments } from "$lib/documents/api";
@@ -92,7 +91,7 @@
 <div class="h-full overflow-y-auto" {@attach dropZone(give, (over) => (dropping = over))}>
   <div class="mx-auto max-w-5xl space-y-4 p-4 md:p-6">
     <header class="flex flex-wrap items-center gap-3">
-      <a href="/chat" use:link class="btn btn-quiet btn-icon" aria-label="Back to the chat"><ArrowLeft class="size-4" aria-hidden="true" /></a>
+      <a href="#/chat" class="btn btn-quiet btn-icon" aria-label="Back to the chat"><ArrowLeft class="size-4" aria-hidden="true" /></a>
       <div class="min-w-48 flex-1">
         <h1>Documents</h1>
         <p class="text-muted text-sm">Files that you added here or in chats, and shared files. Answers can cite all of these files.</p>
@@ -128,12 +127,12 @@
             <thead><tr><th scope="col">Name</th><th scope="col">Owner</th><th scope="col">Access</th><th scope="col">Status</th><th scope="col" class="num">Pages</th><th scope="col" class="num">Size</th><th scope="col" class="num">Added</th><th scope="col"><span class="sr-only">Actions</span></th></tr></thead>
             <tbody>
               {#each rows.slice(0, shown) as document (document.id)}
-                {@const collection = collectionNameOf(document)}
-                {@const name = document.path ?? document.name}
-                {@const owner = document.user ?? document.owner}
+                {const collection = $derived(collectionNameOf(document))}
+                {const name = $derived(document.path ?? document.name)}
+                {const owner = $derived(document.user ?? document.owner)}
                 <tr>
                   <td class="max-w-80 min-w-40">
-                    <a class="link block wrap-anywhere" href="/documents/{document.id}" use:link title={document.address}><bdi>{folder.length > 1 ? name.split("/").slice(folder.length - 1).join("/") : name}</bdi></a>
+                    <a class="link block wrap-anywhere" href="#/documents/{document.id}" title={document.address}><bdi>{folder.length > 1 ? name.split("/").slice(folder.length - 1).join("/") : name}</bdi></a>
                     <StaleMark reason={document.stale} />
                     {#if (document.version ?? 1) > 1}<span class="text-muted block text-xs">Version {document.version}</span>{/if}
                     {#if document.problem}<span class="text-bad block text-xs">{document.problem.detail}</span>{/if}
@@ -165,7 +164,7 @@
 
 {#if opened}<PassageDialog passage={opened} onclose={() => (opened = null)} />{/if}
 {#if removing}
-  {@const document = removing}
+  {const document = $derived(removing)}
   <Confirm
     title="Delete document"
     action="Delete"

@@ -1,7 +1,6 @@
 <script lang="ts">
   // One document with its extracted text, at the passage that the address names.
   import ArrowLeft from "@lucide/svelte/icons/arrow-left";
-  import { link } from "svelte-spa-router";
   import { collectionNameOf, readersOf } from "$lib/documents/access";
   import { collections, document, fileUrl, isShown, passages } from "$lib/documents/api";
   import { moment, plural, size } from "$lib/format";
@@ -45,12 +44,12 @@
 <div class="h-full overflow-y-auto">
   <div class="mx-auto max-w-3xl space-y-4 p-4 md:p-6">
     <header class="flex items-start gap-3">
-      <a href="/documents" use:link class="btn btn-quiet btn-icon" aria-label="All documents"><ArrowLeft class="size-4" aria-hidden="true" /></a>
+      <a href="#/documents" class="btn btn-quiet btn-icon" aria-label="All documents"><ArrowLeft class="size-4" aria-hidden="true" /></a>
       <div class="min-w-0 flex-1">
         <h1 class="break-words">{known.data?.name ?? "Document"}</h1>
         {#if known.data}
-          {@const { size_bytes, pages, passages, created_at, owner, status, encoding, path, version } = known.data}
-          {@const collection = collectionNameOf(known.data)}
+          {const { size_bytes, pages, passages, created_at, owner, status, encoding, path, version } = $derived(known.data)}
+          {const collection = $derived(collectionNameOf(known.data))}
           <p class="text-muted flex flex-wrap items-center gap-x-3 gap-y-1 text-sm">
             <StatusBadge {status} />
             {#if path}<span class="wrap-anywhere"><bdi>{known.data.address}</bdi>, version {version}</span>{/if}
@@ -82,12 +81,12 @@
     {:else if !text.data}
       <Loading label={known.data && !isReady ? "Reading the document" : undefined} />
     {:else if text.data.length > 0}
-      {@const first = text.data[0]?.number ?? 0}
-      {@const last = text.data.at(-1)?.number ?? 0}
+      {const first = $derived(text.data[0]?.number ?? 0)}
+      {const last = $derived(text.data.at(-1)?.number ?? 0)}
       <article class="panel space-y-4 p-4 md:p-6">
-        {#if first > 0}<a class="btn btn-small" href="/documents/{params.id}/{first}" use:link>Previous passages</a>{/if}
+        {#if first > 0}<a class="btn btn-small" href="#/documents/{params.id}/{first}">Previous passages</a>{/if}
         <PassageList passages={text.data} {current} />
-        {#if last + 1 < (known.data?.passages ?? 0)}<a class="btn btn-small" href="/documents/{params.id}/{last}" use:link>Next passages</a>{/if}
+        {#if last + 1 < (known.data?.passages ?? 0)}<a class="btn btn-small" href="#/documents/{params.id}/{last}">Next passages</a>{/if}
       </article>
     {/if}
     {#if isReady && known.data?.media_type.startsWith("image/")}<SimilarPictures id={params.id} />{/if}

@@ -1,6 +1,5 @@
 <script lang="ts">
   // Pictures in the library that are similar to this one.
-  import { link } from "svelte-spa-router";
   import { fileUrl, isShown, similarPictures } from "$lib/documents/api";
   import { percent } from "$lib/format";
   import { Resource } from "$lib/resource.svelte";
@@ -19,7 +18,7 @@
     <ul class="grid grid-cols-2 gap-3 sm:grid-cols-4">
       {#each similar.data as { document, likeness } (document.id)}
         <li>
-          <a class="panel block overflow-hidden" href="/documents/{document.id}" use:link title={document.name}>
+          <a class="panel block overflow-hidden" href="#/documents/{document.id}" title={document.name}>
             {#if isShown(document)}<img src={fileUrl(document.id)} alt="" loading="lazy" class="aspect-square w-full object-cover" />{/if}
             <span class="flex justify-between gap-2 p-2 text-sm">
               <span class="truncate"><bdi>{document.name}</bdi></span>

@@ -41,7 +41,7 @@
       {#each chapters.data ?? [] as { heading, pages } (heading)}
         <p class="eyebrow mt-4 mb-1 px-2">{heading}</p>
         {#each pages as entry (entry.page)}
-          {@const isOpen = entry.page === page}
+          {const isOpen = $derived(entry.page === page)}
           <a href={manualHref(entry.page)} aria-current={isOpen ? "page" : undefined} class={["block rounded-md px-2 py-1", isOpen ? "bg-accent-soft text-accent font-medium" : "text-muted hover:bg-raised"]} {@attach (link) => void (isOpen && link.scrollIntoView({ block: "nearest" }))}>{entry.title}</a>
           {#each isOpen ? outline : [] as { heading, anchor } (anchor)}
             <a href={manualHref(page, anchor)} class="border-line text-muted hover:text-ink ml-3 block border-l py-1 pl-3 text-xs">{heading}</a>

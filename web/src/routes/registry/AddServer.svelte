@@ -275,12 +275,12 @@
       </div>
     {/if}
 
-    <ShareField bind:callers={sharedWith} />
+    <ShareField bind:callers={sharedWith} formError={error} />
 
     {#if error}<Problem {error} />{/if}
     {#if report}<TestResult {report} />{/if}
     {#if report?.proposed_permissions}
-      {@const proposed = permissionsOf(report.proposed_permissions)}
+      {const proposed = $derived(permissionsOf(report.proposed_permissions))}
       <div class="space-y-2 text-sm">
         <p>The sandbox does not allow these paths and URLs of the command:</p>
         <ul>{#each proposed as { kind, value } (`${kind} ${value}`)}<li class="break-words">{PERMISSION_TEXTS[kind]} <code class="font-mono text-xs">{value}</code></li>{/each}</ul>

@@ -77,7 +77,7 @@
   {#if report.rejected.length > 0 || report.notes.length > 0}
     <ul class="list-disc pl-5">
       {#each report.rejected as rejected (rejected.index)}
-        {@const server = rejected.would_replace}
+        {const server = $derived(rejected.would_replace)}
         <li class="text-bad break-words">
           {rejected.name || `entry ${rejected.index}`}: {rejected.reason}{server ? "." : ""}
           {#if server && onreplace}

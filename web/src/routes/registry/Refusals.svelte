@@ -24,7 +24,7 @@
   </section>
 {/if}
 {#if chosen}
-  {@const permission = chosen}
+  {const permission = $derived(chosen)}
   <Confirm title="Add a permission to {name}" action="Allow" danger={false} onclose={() => (chosen = null)} onconfirm={() => registry.change(name, { sandbox: allowing(permission) }).then(onchanged)}>
     <Managed table="servers" {name} warns />
     <p class="break-words">{PERMISSION_TEXTS[permission.kind]} <code class="font-mono text-xs">{permission.value}</code></p>

@@ -57,7 +57,7 @@
 
 {#if setting}<SecretDialog title={setting.name ? `Replace ${setting.name}` : "Add secret"} name={setting.name} taken={secrets.data?.map(({ name }) => name)} onclose={() => (setting = null)} onsaved={secrets.read} />{/if}
 {#if removing}
-  {@const name = removing}
+  {const name = $derived(removing)}
   <Confirm
     title="Remove {name}"
     action="Remove"

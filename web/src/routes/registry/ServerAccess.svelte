@@ -47,8 +47,8 @@
   <div class="panel-head"><h2>Who may use it</h2><a class="link ml-auto text-xs" href="#/access/rules">All rules</a></div>
   <Loaded resource={access}>
     {#snippet children([{ callers, warnings }, allRules])}
-      {@const found = matching(callers)}
-      {@const rules = allRules.filter((rule) => isAbout(rule, name))}
+      {const found = $derived(matching(callers))}
+      {const rules = $derived(allRules.filter((rule) => isAbout(rule, name)))}
       {#each warnings as warning (warning)}<p class="text-muted px-4 py-2 text-xs first-letter:uppercase">{warning}</p>{/each}
       {#if callers.length > FIRST_ROWS || search}<div class="px-4 py-3"><Search label="Search callers and reasons" class="w-full sm:w-72" bind:value={search} /></div>{/if}
       {#if found.length === 0}

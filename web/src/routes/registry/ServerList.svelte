@@ -136,7 +136,7 @@
       Try other search terms, or <button type="button" class="link" onclick={() => setParams({ search: "", status: "" })}>show all</button>.
     </Empty>
   {:else}
-    {@const total = plural(page.data.total, "server")}
+    {const total = $derived(plural(page.data.total, "server"))}
     <Table label="Servers" caption={total}>
       <thead>
         <tr>
@@ -153,9 +153,9 @@
       </thead>
       <tbody>
         {#each shown as server (server.name)}
-          {@const group = calls?.get(server.name)}
-          {@const isEditable = mayEdit && !isBuiltIn(server)}
-          {@const missed = group ? withoutResult(group) : 0}
+          {const group = $derived(calls?.get(server.name))}
+          {const isEditable = $derived(mayEdit && !isBuiltIn(server))}
+          {const missed = $derived(group ? withoutResult(group) : 0)}
           <tr>
             <td><StatusBadge status={cluster.stateOf(server)} detail={server.last_error} /></td>
             <td class="w-full max-w-0 min-w-40 lg:w-[40%]">

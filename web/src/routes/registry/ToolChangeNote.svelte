@@ -1,7 +1,6 @@
 <script lang="ts">
   // Names the tools of a server whose definition has changed since it was accepted.
   import FileDiff from "@lucide/svelte/icons/file-diff";
-  import { link } from "svelte-spa-router";
   import { plural } from "$lib/format";
   import { toolChanges } from "$lib/guards/api";
   import { Resource } from "$lib/resource.svelte";
@@ -26,6 +25,6 @@
     <p class="min-w-0 flex-1 basis-56 break-words">
       The {tools.length === 1 ? "definition" : "definitions"} of {plural(tools.length, "tool")} {tools.length === 1 ? "has" : "have"} changed: {tools.slice(0, NAMES).join(", ")}{tools.length > NAMES ? " …" : ""}. Guards can hide changed tools until you accept the new definition.
     </p>
-    <a class="btn" href="/access/guards?server={encodeURIComponent(server)}" use:link>Compare definitions</a>
+    <a class="btn" href="#/access/guards?server={encodeURIComponent(server)}">Compare definitions</a>
   </div>
 {/if}

@@ -1,7 +1,6 @@
 <script lang="ts">
   // Which tool would be found for a question: the router's own search, with its scores.
   import Wrench from "@lucide/svelte/icons/wrench";
-  import { link } from "svelte-spa-router";
   import { get } from "$lib/api";
   import { Resource } from "$lib/resource.svelte";
   import type { Page, ToolMatch } from "$lib/types";
@@ -40,7 +39,7 @@
       {#each matches.data as match (`${match.server}/${match.tool}`)}
         <li class="panel p-4">
           <div class="flex flex-wrap items-baseline gap-x-3 gap-y-1">
-            <a class="hover:text-accent text-sm font-semibold" href="/registry/servers/{encodeURIComponent(match.server)}/tools?use={encodeURIComponent(match.tool)}" use:link>{match.title || match.tool}</a>
+            <a class="hover:text-accent text-sm font-semibold" href="#/registry/servers/{encodeURIComponent(match.server)}/tools?use={encodeURIComponent(match.tool)}">{match.title || match.tool}</a>
             <span class="text-muted text-xs">{match.server} · <code class="font-mono">{match.tool}</code></span>
             <span class="text-faint ml-auto text-xs tabular-nums">keyword score {match.lexical_score.toFixed(2)} · semantic score {match.dense_score?.toFixed(2) ?? "–"}</span>
           </div>

@@ -14,7 +14,6 @@
   import Play from "@lucide/svelte/icons/play";
   import Square from "@lucide/svelte/icons/square";
   import { tick, untrack } from "svelte";
-  import { link } from "svelte-spa-router";
   import { get, wasAborted } from "$lib/api";
   import { exactInteger } from "$lib/approvals/arguments";
   import { duration } from "$lib/format";
@@ -115,7 +114,7 @@
       <h2 class="text-base">{offer.title}</h2>
       {#if offer.title !== offer.key}<code class="text-muted font-mono text-xs break-all">{offer.key}</code>{/if}
       {#each offer.marks as mark (mark)}<span class="chip">{mark}</span>{/each}
-      {#if callsHref}<a class="link ml-auto text-xs" href={callsHref} use:link>Call records</a>{/if}
+      {#if callsHref}<a class="link ml-auto text-xs" href="#{callsHref}">Call records</a>{/if}
     </div>
     <form bind:this={form} class="space-y-5 p-4" onsubmit={run} novalidate>
       {#if offer.description}<p class="text-muted text-sm leading-relaxed break-words whitespace-pre-line">{offer.description}</p>{/if}
@@ -156,7 +155,7 @@
           <h2>Result</h2>
           <StatusBadge status={isToolError(answer.result) ? "tool_error" : "answered"} />
           <span class="text-muted text-xs tabular-nums">{duration(answer.duration_ms)}</span>
-          {#if answer.correlation_id && session.may("operator")}<a class="link ml-auto text-xs" href="/console/traces/{answer.correlation_id}" use:link>View trace</a>{/if}
+          {#if answer.correlation_id && session.may("operator")}<a class="link ml-auto text-xs" href="#/console/traces/{answer.correlation_id}">View trace</a>{/if}
         </div>
         <div class="space-y-3 p-4">
           <Content result={answer.result} />

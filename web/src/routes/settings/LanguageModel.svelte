@@ -102,7 +102,7 @@
 {#if status.data && models.length > 0}<ModelSettings status={status.data} onstatus={(next) => (status.data = next)} />{/if}
 
 {#if disconnecting !== null}
-  {@const name = disconnecting}
+  {const name = $derived(disconnecting)}
   <Confirm
     title="Disconnect {name}"
     action="Disconnect"

@@ -80,7 +80,7 @@
     </form>
     {#if shown.error}<div class="whitespace-pre-line"><Problem error={shown.error} /></div>{/if}
     {#if shown.data}
-      {@const { report, request } = shown.data}
+      {const { report, request } = $derived(shown.data)}
       <div role="status" aria-label={request ? "Plan" : "Applied"} class="bg-sunken border-line rounded-lg border p-3 font-mono text-xs leading-relaxed wrap-anywhere whitespace-pre-wrap">
         {#each report.text.trimEnd().split("\n") as line, index (index)}<p class={["last:font-semibold", TONES.find(([, start]) => start.test(line))?.[0]]}>{line}</p>{/each}
       </div>

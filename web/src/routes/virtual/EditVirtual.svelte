@@ -3,7 +3,7 @@
   import ArrowLeft from "@lucide/svelte/icons/arrow-left";
   import Layers from "@lucide/svelte/icons/layers";
   import { tick, untrack } from "svelte";
-  import { link, push } from "svelte-spa-router";
+  import { push } from "svelte-spa-router";
   import { plural } from "$lib/format";
   import { toasts } from "$lib/toasts.svelte";
   import type { VirtualKind } from "$lib/types";
@@ -118,12 +118,12 @@
 <svelte:head><title>{name === null ? "Add virtual server" : `Edit ${name}`} · Registry · Troupe</title></svelte:head>
 <div class="flex h-full min-h-0 flex-col">
   <header class="bg-surface border-line border-b px-4 py-3 md:px-6">
-    <a href={back} use:link class="text-muted hover:text-ink inline-flex items-center gap-1 text-xs font-medium"><ArrowLeft class="size-3.5" aria-hidden="true" />{name === null ? "Virtual servers" : name}</a>
+    <a href="#{back}" class="text-muted hover:text-ink inline-flex items-center gap-1 text-xs font-medium"><ArrowLeft class="size-3.5" aria-hidden="true" />{name === null ? "Virtual servers" : name}</a>
     <div class="mt-1 flex flex-wrap items-center gap-x-3 gap-y-2">
       <h1 class="min-w-0 truncate">{name === null ? "Add virtual server" : `Edit ${name}`}</h1>
       <div class="ml-auto flex items-center gap-2">
         {#if tried && issues.length > 0}<span class="text-bad text-xs">{plural(issues.length, "problem")} to fix</span>{/if}
-        <a class="btn btn-small h-8" href={back} use:link>Cancel</a>
+        <a class="btn btn-small h-8" href="#{back}">Cancel</a>
         <button type="submit" form="{id}-form" class="btn btn-small btn-primary h-8" disabled={saving || !draft}>{saving ? "Saving …" : "Save"}</button>
       </div>
     </div>

@@ -112,7 +112,7 @@
             {#if rows.length === 0}<p class="text-muted text-sm">{item.own ? "No arguments" : "Arguments unknown: the server does not respond"}</p>{/if}
             <ul class="border-line divide-line divide-y rounded-lg border empty:hidden">
               {#each rows as row (row.name)}
-                {@const wrong = row.use === "hidden" ? issueAt(`/${row.name}`) : undefined}
+                {const wrong = $derived(row.use === "hidden" ? issueAt(`/${row.name}`) : undefined)}
                 <li class="space-y-3 p-3">
                   <div class="flex flex-wrap items-center gap-x-3 gap-y-2">
                     <span class="min-w-0 flex-1 basis-40">

@@ -73,7 +73,7 @@
       {#if picks.data.silent.length > 0}<p class="text-warn px-4 pt-3 text-xs">No response from {picks.data.silent.join(", ")}. Their tools, resources and prompts are missing here.</p>{/if}
       <ul class="max-h-96 overflow-y-auto p-1 xl:max-h-[55vh]" aria-label="Search results">
         {#each picks.data.items as pick (keyOf(pick))}
-          {@const isChosen = chosen.has(keyOf(pick))}
+          {const isChosen = $derived(chosen.has(keyOf(pick)))}
           <li class="hover:bg-raised flex items-center gap-3 rounded-lg py-2 pr-2 pl-3">
             <div class="min-w-0 flex-1">
               <p class="truncate text-sm font-medium">{pick.name}</p>

@@ -2,7 +2,7 @@
   import EllipsisVertical from "@lucide/svelte/icons/ellipsis-vertical";
   import Layers from "@lucide/svelte/icons/layers";
   import Plus from "@lucide/svelte/icons/plus";
-  import { link, push } from "svelte-spa-router";
+  import { push } from "svelte-spa-router";
   import { count, moment, plural } from "$lib/format";
   import { polled } from "$lib/polled.svelte";
   import { session } from "$lib/session.svelte";
@@ -31,7 +31,7 @@
 <div class="mb-4 flex flex-wrap items-center gap-3">
   {#if list.data && list.data.total > 0}<Search bind:value={search} label="Search virtual servers" class="w-full sm:w-72" />{/if}
   {#if mayEdit}
-    <a class="btn btn-primary ml-auto" href="/registry/new-virtual" use:link><Plus class="size-4" aria-hidden="true" />Add virtual server</a>
+    <a class="btn btn-primary ml-auto" href="#/registry/new-virtual"><Plus class="size-4" aria-hidden="true" />Add virtual server</a>
   {/if}
 </div>
 
@@ -65,7 +65,7 @@
         {#each found as server (server.name)}
           <tr>
             <td class="w-full max-w-0 min-w-40 lg:w-[35%]">
-              <span class="flex items-center gap-2"><a href={address(server.name)} use:link class="hover:text-accent grow truncate font-medium">{server.title || server.name}</a><Managed table="virtual_servers" name={server.name} /></span>
+              <span class="flex items-center gap-2"><a href="#{address(server.name)}" class="hover:text-accent grow truncate font-medium">{server.title || server.name}</a><Managed table="virtual_servers" name={server.name} /></span>
               <span class="text-muted block truncate text-xs" title={server.description}>{server.description || server.name}</span>
             </td>
             <td class="hidden max-w-80 lg:table-cell">
@@ -80,7 +80,7 @@
               <Menu label="Actions for {server.name}" triggerClass="btn btn-quiet btn-small btn-icon">
                 {#snippet trigger()}<EllipsisVertical class="size-4" aria-hidden="true" />{/snippet}
                 {#snippet children(close)}
-                  {@const item = "btn btn-quiet w-full justify-start"}
+                  {const item = "btn btn-quiet w-full justify-start"}
                   <button type="button" class={item} onclick={() => push(address(server.name))}>View</button>
                   {#if mayEdit}
                     <button type="button" class={item} onclick={() => push(`${address(server.name)}/edit`)}>Edit</button>

@@ -1,6 +1,5 @@
 <script lang="ts">
   import TriangleAlert from "@lucide/svelte/icons/triangle-alert";
-  import { link } from "svelte-spa-router";
   import { count, duration, moment } from "$lib/format";
   import { session } from "$lib/session.svelte";
   import type { VirtualDetail, VirtualItem, VirtualSummary } from "$lib/types";
@@ -59,11 +58,11 @@
           <thead><tr><th scope="col">Name</th><th scope="col">Type</th><th scope="col">Server</th><th scope="col">Arguments</th><th scope="col" class="num">Timeout</th></tr></thead>
           <tbody>
             {#each detail.definition.items as item, index (index)}
-              {@const kind = item.kind ?? "tool"}
+              {const kind = $derived(item.kind ?? "tool")}
               <tr>
                 <td class="min-w-40"><code class="font-mono text-xs break-all">{exposedName(item)}</code>{#if item.title}<span class="text-muted block text-xs">{item.title}</span>{/if}</td>
                 <td class="text-muted text-xs whitespace-nowrap">{isEverything(item) ? "everything" : KINDS[kind].one}</td>
-                <td class="text-xs"><a class="link" href="/registry/servers/{encodeURIComponent(item.server)}" use:link>{item.server}</a>{#if item.as}<code class="text-muted block font-mono break-all">{item.name}</code>{/if}</td>
+                <td class="text-xs"><a class="link" href="#/registry/servers/{encodeURIComponent(item.server)}">{item.server}</a>{#if item.as}<code class="text-muted block font-mono break-all">{item.name}</code>{/if}</td>
                 <td class="text-xs">{#each settingsOf(item) as setting (setting)}<code class="text-muted block max-w-64 truncate font-mono" title={setting}>{setting}</code>{:else}<span class="text-faint">unchanged</span>{/each}</td>
                 <td class="num text-muted whitespace-nowrap">{item.timeout_ms === undefined ? "–" : duration(item.timeout_ms)}</td>
               </tr>
@@ -89,7 +88,7 @@
     <section class="panel">
       <div class="panel-head"><h2>Included servers</h2></div>
       <ul class="divide-line divide-y px-4 text-sm">
-        {#each server.servers as behind (behind)}<li class="py-2"><a class="link" href="/registry/servers/{encodeURIComponent(behind)}" use:link>{behind}</a></li>{/each}
+        {#each server.servers as behind (behind)}<li class="py-2"><a class="link" href="#/registry/servers/{encodeURIComponent(behind)}">{behind}</a></li>{/each}
       </ul>
     </section>
     {#if detail?.definition.instructions}

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { link, push } from "svelte-spa-router";
+  import { push } from "svelte-spa-router";
   import { ProblemError } from "$lib/api";
   import { ofEndpoint } from "$lib/offers";
   import { owned } from "$lib/resource.svelte";
@@ -55,7 +55,7 @@
     <Managed table="virtual_servers" {name} />
     {#if server.data && mayEdit}
       <div class="ml-auto flex flex-wrap gap-2">
-        <a class="btn btn-small h-8" href="{base}/edit" use:link>Edit</a>
+        <a class="btn btn-small h-8" href="#{base}/edit">Edit</a>
         <button type="button" class="btn btn-small btn-danger h-8" onclick={() => (removing = true)}>Remove</button>
       </div>
     {/if}

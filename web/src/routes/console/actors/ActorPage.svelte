@@ -240,7 +240,7 @@
   {#if isSuspending}
     <Confirm title="Suspend {name}" action="Suspend" danger={false} onconfirm={() => command("suspend")} onclose={() => (isSuspending = false)}>{@render suspension()}</Confirm>
   {:else if confirming}
-    {@const ending = confirming}
+    {const ending = $derived(confirming)}
     <Confirm title="{ending.text} {name}" action={ending.text} typed={name} onconfirm={() => command(ending.command, report.path)} onclose={() => (confirming = null)}>
       <p><code class="font-mono text-xs">{report.path}</code></p>
       <p>{report.server ? ending.toCalls : ending.does}</p>

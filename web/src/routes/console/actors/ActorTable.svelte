@@ -52,7 +52,7 @@
         </thead>
         <tbody>
           {#each sorted(actors, COLUMNS[sort.column] ?? (() => null), sort.descending) as actor (`${actor.node}/${actor.id}`)}
-            {@const failed = failedOf(actor)}
+            {const failed = $derived(failedOf(actor))}
             <tr>
               <td class="wrap-anywhere">
                 <div class="flex flex-wrap items-center gap-x-3">

@@ -23,8 +23,8 @@
   {#snippet children({ actors, matching })}
     <ul class="text-xs">
       {#each actors as actor (actor.id)}
-        {@const name = actor.path.slice(parent.length + 1)}
-        {@const isOpen = chosen[name] ?? (actor.supervisor && actor.work === "server")}
+        {const name = $derived(actor.path.slice(parent.length + 1))}
+        {const isOpen = $derived(chosen[name] ?? (actor.supervisor && actor.work === "server"))}
         <li>
           <div class="hover:bg-raised flex min-h-7 items-center gap-2 rounded pr-1">
             {#if actor.supervisor}

@@ -45,7 +45,7 @@
     </thead>
     <tbody>
       {#each history[by].slice(0, rowsMax) as group (`${group.server}/${group.name}`)}
-        {@const { failed, refused, cancelled = 0 } = group}
+        {const { failed, refused, cancelled = 0 } = $derived(group)}
         <tr>
           <td class="wrap-anywhere"><a class="[&[href]]:hover:text-accent font-medium" href={callsOf(group)}>{textOf(group)}</a></td>
           <td class="num">{count(group.calls)}</td>

@@ -82,12 +82,12 @@
     <thead><tr><th scope="col" class="max-md:hidden">Time</th><th scope="col">Call</th><th scope="col" class="max-md:hidden">Server</th><th scope="col" class="max-md:hidden">Client</th>{#if cluster.several}<th scope="col" class="max-md:hidden">Received by</th>{/if}<th scope="col">Outcome</th><th scope="col" class="num">Duration</th></tr></thead>
     <tbody>
       {#each calls as call ("outcome" in call ? `${call.node} ${call.id}` : (call.long_call ?? `${call.node} ${call.id}`))}
-        {@const [at, ms] = "outcome" in call ? ([call.at, call.duration_us / 1000] as const) : ([call.since, call.age_ms] as const)}
-        {@const time = moment(at)}
-        {@const server = nameText(call.server, "server")}
-        {@const title = `${server} · ${call.name ?? call.method}`}
-        {@const href = "outcome" in call ? callHref(call.id) : call.correlation_id && withQuery(`#/console/traces/${call.correlation_id}`, { at })}
-        {@const user = "outcome" in call && call.user !== call.principal ? call.user : undefined}
+        {const [at, ms] = $derived("outcome" in call ? ([call.at, call.duration_us / 1000] as const) : ([call.since, call.age_ms] as const))}
+        {const time = $derived(moment(at))}
+        {const server = $derived(nameText(call.server, "server"))}
+        {const title = $derived(`${server} · ${call.name ?? call.method}`)}
+        {const href = $derived("outcome" in call ? callHref(call.id) : call.correlation_id && withQuery(`#/console/traces/${call.correlation_id}`, { at }))}
+        {const user = $derived("outcome" in call && call.user !== call.principal ? call.user : undefined)}
         <tr>
           <td class="text-muted tabular-nums max-md:hidden">{time}</td>
           <td class="wrap-anywhere">

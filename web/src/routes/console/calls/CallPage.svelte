@@ -35,8 +35,8 @@
 {/snippet}
 <Loaded resource={explained}>
   {#snippet children({ record: call, sentence, decider, node_name })}
-    {@const { server, name: tool } = call}
-    {@const [serverText, page] = [nameText(server, "server"), hrefOf(server)]}
+    {const { server, name: tool } = $derived(call)}
+    {const [serverText, page] = $derived([nameText(server, "server"), hrefOf(server)])}
     <header class="flex flex-wrap items-center gap-x-3 gap-y-2">
       <h2 class="text-base wrap-anywhere">{serverText} · {tool ?? call.method} · {call.principal}</h2>
       <StatusBadge status={statusOf(call)} />
@@ -51,7 +51,7 @@
     <section class="panel" aria-label="Call">
       <p class="border-line border-b p-4 text-base wrap-anywhere">
         {sentence}
-        {#if decider && decider.kind !== "node"}{@const [text, href] = linkTo(decider)}<a class="link" {href}>{text}</a>{/if}
+        {#if decider && decider.kind !== "node"}{const [text, href] = $derived(linkTo(decider))}<a class="link" {href}>{text}</a>{/if}
       </p>
       <dl class="grid grid-cols-2 gap-x-6 gap-y-3 p-4 text-sm md:grid-cols-4">
         {@render fact("Server", serverText, page)}

@@ -1,7 +1,6 @@
 <script lang="ts">
   // Success rates of tools. The router uses them to choose between tools that fit about equally well.
   import GraduationCap from "@lucide/svelte/icons/graduation-cap";
-  import { link } from "svelte-spa-router";
   import { del, get } from "$lib/api";
   import { moment } from "$lib/format";
   import { polled } from "$lib/polled.svelte";
@@ -60,7 +59,7 @@
         {#each rows as row (`${row.server}/${row.tool}`)}
           <tr>
             <td class="font-mono text-xs">{row.tool}</td>
-            <td><a class="link" href="/registry/servers/{encodeURIComponent(row.server)}" use:link>{row.server}</a></td>
+            <td><a class="link" href="#/registry/servers/{encodeURIComponent(row.server)}">{row.server}</a></td>
             <td class="num">{times(row.succeeded)}</td>
             <td class="num">{times(row.failed)}</td>
             <td class="num">{times(row.corrected)}</td>
@@ -77,7 +76,7 @@
 {/if}
 
 {#if forgetting}
-  {@const what = forgetting}
+  {const what = $derived(forgetting)}
   <Confirm title={what === "all" ? "Reset all success rates?" : `Reset the success rate of ${what.tool}?`} action="Reset" onconfirm={() => forget(what)} onclose={() => (forgetting = null)}>
     <p>Earlier calls of {what === "all" ? "all tools" : "this tool"} will no longer influence which tool Troupe chooses.</p>
   </Confirm>

@@ -117,7 +117,7 @@
           </div>
           <ol>
             {#each rows as row (row.span.span)}
-              {@const tone = row.failed ? "bad" : toneOf(row.span.outcome.kind === "done" ? "busy" : row.span.outcome.kind)}
+              {const tone = $derived(row.failed ? "bad" : toneOf(row.span.outcome.kind === "done" ? "busy" : row.span.outcome.kind))}
               <li class={["grid sm:grid-cols-[minmax(16rem,34%)_1fr] text-xs", chosen === row.span.span ? "bg-accent-soft" : "hover:bg-raised"]}>
                 <div class="flex min-w-0 items-center gap-1 py-1 pr-3" style:padding-left="{8 + row.depth * 14}px">
                   {#if row.descendants > 0}

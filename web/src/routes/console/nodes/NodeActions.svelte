@@ -52,7 +52,7 @@
   {/snippet}
 </Menu>
 {#if confirming}
-  {@const action = confirming}
+  {const action = $derived(confirming)}
   <Confirm
     title="{action.text} {member.name}"
     action={action.text}

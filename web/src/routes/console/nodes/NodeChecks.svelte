@@ -38,7 +38,7 @@
   </ul>
 </section>
 {#if removing}
-  {@const record = removing}
+  {const record = $derived(removing)}
   <Confirm title="Remove the record" action="Remove" typed={record.tree} onconfirm={() => del(pathOf(record)).then(onremoved)} onclose={() => (removing = null)}>
     <p>The record {record.key} is deleted permanently{record.scope === "replicated" ? ", on all nodes" : ""}. Export it first: a later release may have written it.</p>
   </Confirm>

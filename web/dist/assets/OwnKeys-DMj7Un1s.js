@@ -1,1 +1,0 @@
-import{N as e,lt as t,pt as n}from"./Router-DwKCYNgk.js";import"./index-CA2Ol9Qx.js";import{t as r}from"./PageFrame-Be_seSSE.js";import{t as i}from"./KeyList-De6XKJuz.js";function a(a){e(`19bzorp`,e=>{t(()=>{n.title=`My API keys and clients · Troupe`})}),r(a,{title:`My API keys and clients`,children:(e,t)=>{i(e,{})},$$slots:{default:!0}})}export{a as default};

@@ -1,1 +1,0 @@
-function e(e){return new URL(`.${e}`,location.href).href}function t(t){return e(t).replace(/^http/,`ws`)}function n(e){return/^\w+:\/\/(localhost|127(\.\d+){3}|\[::1\])([:/]|$)/.test(e)}export{n,t as r,e as t};

@@ -1,1 +1,0 @@
-import{i as e,l as t,o as n,r}from"./api-YIVbXe9S.js";import{ct as i}from"./Problem-CGgIVEhp.js";var a=500,o={list:(t,n)=>e(`/virtual`,{search:t,limit:a},n),detail:(t,r)=>e(n`/virtual/${t}`,void 0,r),put:(e,r)=>t(n`/virtual/${e}`,r),remove:e=>r(n`/virtual/${e}`)},s=e=>i.addressOf(e.path);export{o as n,s as t};

@@ -1,1 +1,0 @@
-import{l as e,u as t}from"./Router-DwKCYNgk.js";import{at as n}from"./Problem-CGgIVEhp.js";var r=new Set([`$$slots`,`$$events`,`$$legacy`]);function i(i,a){let o=e(a,r),s={name:`arrow-left`,size:24,node:[[`path`,{d:`m12 19-7-7 7-7`}],[`path`,{d:`M19 12H5`}]]};n(i,t(()=>o,{get icon(){return s}}))}export{i as t};

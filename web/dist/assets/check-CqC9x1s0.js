@@ -1,1 +1,0 @@
-import{l as e,u as t}from"./Router-DwKCYNgk.js";import{at as n}from"./Problem-CGgIVEhp.js";var r=new Set([`$$slots`,`$$events`,`$$legacy`]);function i(i,a){let o=e(a,r),s={name:`check`,size:24,node:[[`path`,{d:`M20 6 9 17l-5-5`}]]};n(i,t(()=>o,{get icon(){return s}}))}export{i as t};

@@ -1,1 +1,0 @@
-import{dt as e}from"./Router-DwKCYNgk.js";import{it as t,rt as n}from"./Problem-CGgIVEhp.js";function r(r,i){let a=n(),o=()=>void a.load(i);return e(()=>{o();let e=typeof r==`number`?r:r();if(e!==null)return t(e,o,a)}),Object.assign(a,{read:o})}export{r as t};
