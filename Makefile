@@ -68,7 +68,7 @@ check: ## format, clippy, and the tests that the changes since the upstream bran
 
 check-platforms: ## compile for macOS and Linux on ARM, with the C code but without linking
 	tests/setup cross
-	export PATH="$(CURDIR)/tests/.cache/zig/bin:$(CURDIR)/tests/.cache/cross/bin:$$PATH"; \
+	export PATH="$(CURDIR)/tests/.cache/zig/bin:$$PATH"; \
 	for target in aarch64-apple-darwin aarch64-unknown-linux-gnu; do \
 	    cargo-zigbuild check --locked --keep-going --package troupe --target $$target --target-dir "$(TARGET_DIR)/cross"; \
 	done

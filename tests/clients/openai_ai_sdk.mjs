@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url';
 const [packages, baseURL, apiKey, virtual] = process.argv.slice(2);
 const require = createRequire(pathToFileURL(`${packages}/package.json`));
 const load = (name) => import(pathToFileURL(require.resolve(name)).href);
-const { embed, experimental_generateSpeech, experimental_transcribe, generateText, streamText } = await load('ai');
+const { embed, generateSpeech, generateText, streamText, transcribe } = await load('ai');
 const { createOpenAI } = await load('@ai-sdk/openai');
 const openai = createOpenAI({ baseURL, apiKey });
 const user = (content) => ({ role: 'user', content });
@@ -18,7 +18,7 @@ const first = await generateText({ model: openai('troupe'), messages: [question]
 seen.first = { text: first.text, calls: called(first.toolResults), finish: first.finishReason, usage: first.usage };
 const second = streamText({
   model: openai('troupe'),
-  messages: [question, ...first.response.messages, user('and in Paris?')],
+  messages: [question, ...first.responseMessages, user('and in Paris?')],
 });
 let text = '';
 for await (const piece of second.textStream) text += piece;
@@ -31,8 +31,8 @@ seen.dimensions = embedding.length;
 
 const { data: models } = await (await fetch(`${baseURL}/models`, { headers: { Authorization: `Bearer ${apiKey}` } })).json();
 if (models.some(({ id }) => id === 'hibari')) {
-  const { audio } = await experimental_generateSpeech({ model: openai.speech('tts-1'), text: question.content });
-  const heard = await experimental_transcribe({ model: openai.transcription('whisper-1'), audio: audio.uint8Array });
+  const { audio } = await generateSpeech({ model: openai.speech('tts-1'), text: question.content });
+  const heard = await transcribe({ model: openai.transcription('whisper-1'), audio: audio.uint8Array });
   seen.spoken = { mediaType: audio.mediaType, heard: heard.text };
 }
 console.log(JSON.stringify(seen));

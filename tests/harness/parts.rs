@@ -6,6 +6,8 @@
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::LazyLock;
 
 /// A command line: program first.
 pub type CommandLine = Vec<String>;
@@ -288,10 +290,7 @@ pub fn gemini_cli() -> Option<CommandLine> {
 /// A script among the npm packages of another part than `npm`.
 fn npm_program(part: &str, script: &str) -> Option<CommandLine> {
     let script = fetched(part, &format!("{part}/node_modules/{script}"))?;
-    // For its Node.js.
-    let mut line = node_script("npm/node_modules/@modelcontextprotocol/client/package.json", &[])?;
-    line[1] = script.display().to_string();
-    Some(line)
+    Some(with_node_js(&script, &[]))
 }
 
 /// The MCP client of the AI SDK.
@@ -330,8 +329,11 @@ pub fn authorization(port: u16) -> Option<CommandLine> {
 
 /// One of the test scripts, with the folder of the npm packages as its argument.
 fn npm_script(script: &str) -> Option<CommandLine> {
-    let mut line = node_script("npm/node_modules/@modelcontextprotocol/client/package.json", &[])?;
-    line[1] = tests_folder().join(script).display().to_string();
+    fetched(
+        "npm",
+        "npm/node_modules/@modelcontextprotocol/client/package.json",
+    )?;
+    let mut line = with_node_js(&tests_folder().join(script), &[]);
     line.push(cache().join("npm").display().to_string());
     Some(line)
 }
@@ -369,9 +371,7 @@ pub fn openai_agents() -> Option<CommandLine> {
 
 fn openai_script(script: &str) -> Option<CommandLine> {
     fetched("openai", "openai/node_modules/openai/package.json")?;
-    // For its Node.js.
-    let mut line = node_script("npm/node_modules/@modelcontextprotocol/client/package.json", &[])?;
-    line[1] = client(script);
+    let mut line = with_node_js(Path::new(&client(script)), &[]);
     line.push(cache().join("openai").display().to_string());
     Some(line)
 }
@@ -439,18 +439,27 @@ pub fn openapi_documents() -> Option<PathBuf> {
     fetched("npm", "npm/node_modules/@readme/oas-examples")
 }
 
-/// The folder with the program `node` of Node.js 22.
-pub fn node_js() -> Option<PathBuf> {
-    fetched("node", "npm/node/bin")
+/// The program behind `node` on the PATH, which may be a version manager's script. A sandbox has to allow it for a shell.
+pub fn node_js() -> &'static str {
+    static PROGRAM: LazyLock<String> = LazyLock::new(|| {
+        let output = Command::new("node")
+            .args(["--print", "process.execPath"])
+            .output();
+        let printed = output.expect("the tests need node on the PATH").stdout;
+        String::from_utf8_lossy(&printed).trim_end().to_owned()
+    });
+    &PROGRAM
 }
 
-/// A script of the npm packages, started with a Node.js that is new enough for all of them.
+/// Node.js with a script of the npm packages.
 fn node_script(script: &str, arguments: &[&str]) -> Option<CommandLine> {
-    let script = fetched("npm", script)?;
-    let node = node_js()?.join("node").display().to_string();
-    let mut line = vec![node, script.display().to_string()];
+    Some(with_node_js(&fetched("npm", script)?, arguments))
+}
+
+fn with_node_js(script: &Path, arguments: &[&str]) -> CommandLine {
+    let mut line = vec![node_js().to_owned(), script.display().to_string()];
     line.extend(arguments.iter().map(|argument| (*argument).to_owned()));
-    Some(line)
+    line
 }
 
 /// `prometheus` or `promtool`, from Debian's package.
@@ -553,13 +562,12 @@ pub fn embeddings(port: u16, key: &str) -> Option<CommandLine> {
 
 /// A script in `tests/servers`.
 fn own_script(script: &str, arguments: &[&str]) -> Option<CommandLine> {
-    // For its Node.js.
-    let mut line = node_script(
+    fetched(
+        "npm",
         "npm/node_modules/@modelcontextprotocol/client/package.json",
-        arguments,
     )?;
-    line[1] = tests_folder().join("servers").join(script).display().to_string();
-    Some(line)
+    let script = tests_folder().join("servers").join(script);
+    Some(with_node_js(&script, arguments))
 }
 
 /// The folder with ONNX Runtime and the embedding model, laid out as a node expects it.

@@ -9,7 +9,6 @@ import { createInterface } from "node:readline";
 import { CACHE, freePort } from "./node.js";
 
 const SCRIPTS = join(import.meta.dirname, "../../clients");
-const NODE = join(CACHE, "npm/node/bin/node");
 const LIFETIME_MS_MAX = 240_000;
 
 /** A program that runs in a temporary home folder until the test ends. */
@@ -50,7 +49,7 @@ async function connectScript({ write, read, stop }, consent) {
 }
 
 export function typescript(context, url, redirectUri, consent) {
-  return connectScript(start(context, NODE, join(SCRIPTS, "oauth.mjs"), join(CACHE, "npm"), url, redirectUri), consent);
+  return connectScript(start(context, process.execPath, join(SCRIPTS, "oauth.mjs"), join(CACHE, "npm"), url, redirectUri), consent);
 }
 
 export function python(context, url, redirectUri, consent) {
@@ -59,7 +58,7 @@ export function python(context, url, redirectUri, consent) {
 
 /** mcp-remote listens for the browser itself. */
 export async function mcpRemote(context, url, _redirectUri, consent) {
-  const { write, read, readLog, stop } = start(context, NODE, join(CACHE, "npm/node_modules/.bin/mcp-remote"), url, await freePort());
+  const { write, read, readLog, stop } = start(context, process.execPath, join(CACHE, "npm/node_modules/.bin/mcp-remote"), url, await freePort());
   let lastId = 0;
   const request = async (method, params) => {
     const id = ++lastId;

@@ -153,7 +153,12 @@ impl Programs {
     }
 
     pub async fn register(&self, node: &Node) {
-        let with_packages = ["--allow-read", self.npm_packages.as_str()];
+        let with_packages = [
+            "--allow-read",
+            self.npm_packages.as_str(),
+            "--allow-read",
+            parts::node_js(),
+        ];
         tokio::join!(
             node.add_server_with(Keeper::Memory.name(), &with_packages, &self.memory),
             node.add_server_with(Keeper::Sqlite.name(), &["--sandbox"], &self.sqlite),

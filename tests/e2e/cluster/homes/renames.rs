@@ -60,7 +60,7 @@ async fn a_renamed_server_keeps_its_files_and_rights_through_a_kill_and_a_revert
     let server = |name: &str| {
         let command = json!(line[0]);
         let args = json!(line[1..]);
-        let packages = json!([packages]);
+        let packages = json!([packages, parts::node_js()]);
         format!(
             "[servers.{name}]\ncommand = {command}\nargs = {args}\nsandbox = {{ allow_read = {packages} }}\n"
         )

@@ -1,7 +1,8 @@
 //! Libraries as of a date, and installations that are made again.
 
 use std::fs;
-use std::path::Path;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use serde_json::json;
@@ -210,12 +211,21 @@ async fn a_replaced_python_installs_the_locked_versions_again() {
     assert_survives_change_to_python_in(Path::new("/usr/bin")).await;
 }
 
+/// Node.js that reports another major version. Returns the folder for the PATH.
+fn install_node_js_99(prefix: &Path) -> PathBuf {
+    let programs = prefix.join("bin");
+    fs::create_dir(&programs).unwrap();
+    // A copy, because the sandbox shows only this installation of Node.js.
+    fs::copy(parts::node_js(), programs.join("node.real")).unwrap();
+    let script = "#!/bin/sh\n[ \"$1\" = --version ] && echo v99.0.0 || exec \"$0.real\" \"$@\"\n";
+    fs::write(programs.join("node"), script).unwrap();
+    fs::set_permissions(programs.join("node"), fs::Permissions::from_mode(0o755)).unwrap();
+    programs
+}
+
 /// `npx` is the program, or its path.
 pub(super) async fn assert_install_scripts_work(npx: &str) {
     let Some(registries) = registries().await else {
-        return;
-    };
-    let Some(newer_node) = parts::node_js() else {
         return;
     };
     let script = "mkdir -p ~/.cache && printf \"$MIRROR,$API_TOKEN\" > ~/.cache/download && node --version > installation.json";
@@ -235,11 +245,13 @@ pub(super) async fn assert_install_scripts_work(npx: &str) {
         &["--env OTHER=VALUE"],
     );
 
-    let path = format!("PATH={}:{}", newer_node.display(), std::env::var("PATH").unwrap());
+    let newer_node = tempfile::tempdir().unwrap();
+    let programs = install_node_js_99(newer_node.path());
+    let path = format!("PATH={}:{}", programs.display(), std::env::var("PATH").unwrap());
     node.cli(&["server", "set", "notes", "--env", &path]).await.ok();
     assert_has(
         &call(&node, "notes", "installation", "").await.unwrap(),
-        &["v22."],
+        &["v99."],
     );
 }
 

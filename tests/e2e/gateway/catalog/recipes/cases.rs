@@ -17,7 +17,6 @@ pub enum Need {
     /// The folder is a Git repository.
     Repository,
     Chromium,
-    NewerNode,
     NewerPython,
     Redis,
     Postgres,
@@ -90,7 +89,7 @@ pub const CASES: &[Case] = &[
     ),
     case("context7", &[], &[]),
     case_with(
-        &[Need::NewerNode, Need::Postgres],
+        &[Need::Postgres],
         "dbhub",
         &["--set DSN=postgres://shop:password-5f1c9a7e@{service}/postgres?sslmode=disable"],
         &[Call(

@@ -57,10 +57,6 @@ impl Fixtures {
                     let program = parts::chromium()?.display().to_string();
                     fixtures.values.push(("{chromium}", program));
                 }
-                Need::NewerNode => {
-                    let programs = parts::node_js()?;
-                    path = format!("{}:{path}", programs.display());
-                }
                 Need::NewerPython => path = format!("{}:{path}", parts::catalog()?.display()),
                 Need::Redis => fixtures.start_redis(&parts::catalog()?).await,
                 Need::Postgres => fixtures.start_postgres(&parts::catalog()?).await,

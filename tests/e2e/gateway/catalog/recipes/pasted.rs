@@ -7,7 +7,7 @@ use std::fs;
 
 use serde_json::{Map, Value, json};
 use troupe_tests::node::free_address;
-use troupe_tests::{Api, Node, NodeOptions, ServerProcess, parts};
+use troupe_tests::{Api, Node, NodeOptions, ServerProcess};
 
 use super::super::printed;
 use super::cases::{Case, Step};
@@ -86,16 +86,12 @@ pub fn readme_entry(name: &str, fixtures: &Fixtures) -> Value {
 pub async fn assert_answers(case: &Case) {
     let name = case.name;
     let (_, follow_up, _) = READMES.iter().find(|(own, ..)| *own == name).unwrap();
-    let Some((fixtures, node_js)) = Fixtures::start(case).await.zip(parts::node_js()) else {
+    let Some(fixtures) = Fixtures::start(case).await else {
         return;
     };
     let mut options = NodeOptions::default();
     for (variable, value) in fixtures.environment() {
-        options = match *variable {
-            // The latest versions of some packages need it.
-            "PATH" => options.environment(variable, &format!("{}:{value}", node_js.display())),
-            _ => options.environment(variable, value),
-        };
+        options = options.environment(variable, value);
     }
     let mut node = options.start().await;
     let file = node.scratch().join("mcp.json");
