@@ -17,7 +17,7 @@ def program(built: Release, linux: Linux) -> tuple[str, bytes]:
 def launcher(built: Release) -> tuple[str, bytes]:
     """The package that people name."""
     programs = {f"{NAME}-linux-{machine.node}": built.version for machine in MACHINES.values()}
-    manifest = {"bin": {NAME: "troupe.js", "troupe": "troupe.js"}, "engines": {"node": ">=18"}, "optionalDependencies": programs}
+    manifest = {"bin": {NAME: "troupe.js", "troupe": "troupe.js"}, "engines": {"node": ">=26"}, "optionalDependencies": programs}
     script = Path(__file__).with_name("troupe.js").read_bytes()
     return _package(built, NAME, manifest, [Entry("package/troupe.js", script, 0o755)])
 

@@ -1,7 +1,5 @@
 #!/usr/bin/env node
 // Runs the program that npm installed for this machine.
-const { spawn } = require("node:child_process");
-
 let program;
 try {
   program = require.resolve(`troupe-mcp-${process.platform}-${process.arch}/troupe`);
@@ -13,19 +11,4 @@ try {
   process.exit(1);
 }
 
-const words = process.argv.slice(2);
-// Newer versions of Node.js can replace their process by the program.
-if (process.execve) process.execve(program, [program, ...words], process.env);
-
-const child = spawn(program, words, { stdio: "inherit" });
-process.on("SIGINT", () => {}); // the terminal sends Ctrl-C to the program too
-process.on("SIGTERM", () => child.kill("SIGTERM"));
-child.on("error", (error) => {
-  console.error(`troupe-mcp: cannot start ${program}: ${error.message}`);
-  process.exit(1);
-});
-child.on("exit", (code, signal) => {
-  if (!signal) process.exit(code);
-  process.removeAllListeners(signal);
-  process.kill(process.pid, signal);
-});
+process.execve(program, [program, ...process.argv.slice(2)], process.env);

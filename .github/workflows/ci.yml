@@ -63,6 +63,10 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+      - uses: actions/setup-node@53b83947a5a98c8d113130e565377fae1a50d02f # v6.3.0
+        with:
+          node-version: 26
+          package-manager-cache: false
       - name: Build with the oldest Rust that the README names
         run: |
           rustup default "$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)"

@@ -42,7 +42,7 @@ jobs:
               { echo "::error::the tag is not v and the version in Cargo.toml"; exit 1; }
       - name: Install Rust
         run: |
-          curl --proto '=https' --tlsv1.2 -sSf https://sh.rustup.rs | sh -s -- -y --profile minimal --default-toolchain 1.95.0
+          curl --proto '=https' --tlsv1.2 -sSf https://sh.rustup.rs | sh -s -- -y --profile minimal --default-toolchain 1.100.1
           echo "$HOME/.cargo/bin" >> "$GITHUB_PATH"
           echo /opt/python/cp313-cp313/bin >> "$GITHUB_PATH"
       - name: Build the packages
@@ -76,6 +76,10 @@ jobs:
         with:
           name: packages-${{ matrix.machine }}
           path: packages
+      - uses: actions/setup-node@53b83947a5a98c8d113130e565377fae1a50d02f # v6.3.0
+        with:
+          node-version: 26
+          package-manager-cache: false
       - name: Install each package and ask a question
         run: |
           tests/setup pypi
@@ -105,7 +109,7 @@ jobs:
           persist-credentials: false
       - name: Build the packages
         run: |
-          rustup default 1.95.0
+          rustup default 1.100.1
           make dist
       - name: Install each package and ask a question
         run: |
@@ -164,7 +168,7 @@ jobs:
       - uses: actions/download-artifact@9000827ccba6bdab643e8b6fd33ac0654aef8333 # v8.0.2
       - uses: actions/setup-node@53b83947a5a98c8d113130e565377fae1a50d02f # v6.3.0
         with:
-          node-version: 24
+          node-version: 26
           package-manager-cache: false
           registry-url: https://registry.npmjs.org
       - name: Publish the programs, then the package that needs them

@@ -7,8 +7,12 @@ runs:
     - name: Choose Rust and the browser
       shell: bash
       run: |
-        echo RUSTUP_TOOLCHAIN=1.95.0 >> "$GITHUB_ENV"
+        echo RUSTUP_TOOLCHAIN=1.100.1 >> "$GITHUB_ENV"
         echo TROUPE_CHROMIUM=/usr/bin/google-chrome >> "$GITHUB_ENV"
+    - uses: actions/setup-node@53b83947a5a98c8d113130e565377fae1a50d02f # v6.3.0
+      with:
+        node-version: 26
+        package-manager-cache: false
     - name: Free disk space for the build and the models
       shell: bash
       run: |
