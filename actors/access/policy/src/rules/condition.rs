@@ -16,6 +16,7 @@ use troupe_protocol::access::NewAccessRule;
 use troupe_registry::virtual_servers::members::folded;
 
 use super::caller::{Caller, CallerAttributes};
+use super::condition_operators::{environment, make_strict};
 use super::condition_paths::{IS_WITHIN, is_within};
 
 /// The longest arguments that a condition reads.
@@ -28,11 +29,14 @@ pub(super) const ARGUMENTS: &str = "arguments";
 const TOOL: &str = "tool";
 const CALLER: &str = "caller";
 
-static ENVIRONMENT: LazyLock<Arc<Env>> = LazyLock::new(|| Arc::new(Env::stdlib()));
+static ENVIRONMENT: LazyLock<Arc<Env>> = LazyLock::new(|| Arc::new(environment()));
 
 /// A compiled condition.
 pub(super) struct Condition {
+    /// As it is written.
     pub expression: IdedExpr,
+    /// As it is evaluated.
+    strict: IdedExpr,
     /// Whether it can be checked only for a call.
     pub needs_arguments: bool,
     /// Whether it is about tools alone.
@@ -129,9 +133,12 @@ impl Condition {
                 "unknown variable {name:?}; use `arguments`, `caller`, `server` or `tool`"
             )));
         }
+        let mut strict = expression.clone();
+        make_strict(&mut strict);
         Ok(Self {
             caller_use: caller_use(&expression),
             expression,
+            strict,
             needs_arguments,
             is_about_tools,
             is_about_callers,
@@ -157,7 +164,7 @@ impl Condition {
             }
             context.add_variable_from_value(ARGUMENTS, value_of(arguments)?);
         }
-        match Value::resolve(&self.expression, &context) {
+        match Value::resolve(&self.strict, &context) {
             Ok(Value::Bool(holds)) => Ok(holds),
             Ok(_) => Err("the condition is neither true nor false".to_owned()),
             Err(error) => Err(error.to_string()),
@@ -445,6 +452,26 @@ mod tests {
         let long = format!(r#"{{"amount":1,"text":"{}"}}"#, "a".repeat(ARGUMENTS_BYTES_MAX));
         assert!(holds(limit, &long).is_err());
         assert!(holds("arguments.amount", r#"{"amount":1}"#).is_err());
+    }
+
+    #[test]
+    fn values_that_cannot_be_compared_fail() {
+        let arguments = r#"{"text":"NaN","zero":0.0,"name":"a","names":["a"],"none":null}"#;
+        for (condition, expected) in [
+            ("double(arguments.text) > 100.0", None),
+            ("100 <= arguments.zero / arguments.zero", None),
+            ("[arguments.text].exists(text, double(text) < 1)", None),
+            ("{'a': double(arguments.text) >= 1}.a", None),
+            ("arguments.zero < 1 && arguments.name >= 'a'", Some(true)),
+            ("arguments.names in {'a': 1}", None),
+            ("arguments.none in {'a': 1}", None),
+            ("'a' in arguments.name", None),
+            ("arguments.name in {'a': 1} && 'name' in arguments", Some(true)),
+            ("arguments.names in [['a']]", Some(true)),
+            ("'b' in arguments.names || 'b' in arguments", Some(false)),
+        ] {
+            assert_eq!(holds(condition, arguments).ok(), expected, "{condition}");
+        }
     }
 
     #[test]

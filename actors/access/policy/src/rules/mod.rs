@@ -15,7 +15,7 @@
 //! - [`after`]: rules that depend on what the caller has read
 //! - [`caller`]: a principal with its key, user and groups; [`pinned`]: callers that are named outside rules
 //! - [`condition`]: conditions on arguments and callers, in CEL; [`condition_arguments`]: the arguments that they read;
-//!   [`condition_paths`]: their function for paths
+//!   [`condition_paths`]: their function for paths; [`condition_operators`]: comparisons that fail instead of answering "false"
 //! - [`explanation`]: rules for single tools of a server, and rules that depend on arguments, for `troupe access explain`
 //! - [`handle`]: the current policy, and notifications of its changes
 //!
@@ -27,6 +27,7 @@ pub(crate) mod asking;
 pub(crate) mod caller;
 pub(crate) mod condition;
 pub(crate) mod condition_arguments;
+mod condition_operators;
 pub(crate) mod condition_paths;
 pub(crate) mod decision;
 mod explanation;
