@@ -169,6 +169,8 @@ pub(super) async fn discover(
     let has_pkce = resolution.metadata.code_challenge_methods_supported.is_some()
         || is_assumed
         || is_entra(&authority.token_endpoint);
+    // Some, such as Cognito, have their login page on another origin and send no `iss`. Those that announce it must send it.
+    manager.set_allow_missing_response_issuer(true);
     manager.set_metadata(resolution.metadata);
     Ok(DiscoveredAuthority {
         manager,
@@ -330,7 +332,8 @@ impl OAuthLogin {
         client: OAuthClientConfig,
         grant: LoginGrant,
     ) -> Option<Self> {
-        let credentials = store.load().await.ok()??;
+        // Without an issuer, rmcp has put the token endpoint here, which nodes of 0.6 do not expect.
+        let credentials = store.load().await.ok()??.with_issuer(authority.issuer.clone());
         Some(Self {
             server_url: server_url.to_owned(),
             lineage: fastrand::u64(1..),
@@ -507,7 +510,13 @@ impl OAuthLogin {
         if self.grant == LoginGrant::ClientCredentials {
             return Self::by_credentials(manager, &store, &self.server_url, authority, client).await;
         }
-        store.save(self.credentials.clone()).await?;
+        // rmcp renews only credentials that name their authorization server, which was compared above.
+        let name = authority.issuer.as_ref().unwrap_or(&authority.token_endpoint);
+        store
+            .save(self.credentials.clone().with_issuer(Some(name.clone())))
+            .await?;
+        // Entra requires the scopes again.
+        manager.set_refresh_scopes(self.credentials.granted_scopes.clone());
         manager.configure_client(client.clone())?;
         manager.refresh_token().await?;
         let renewed = Self::by_person(&store, &self.server_url, authority, client).await;

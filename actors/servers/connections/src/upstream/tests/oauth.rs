@@ -65,9 +65,20 @@ struct Guarded {
     /// Whether its metadata announces PKCE, and client ID metadata documents.
     announces_pkce: AtomicBool,
     reads_documents: AtomicBool,
+    /// Whether it publishes metadata at all.
+    has_metadata: AtomicBool,
+    /// Whether its login page has another origin, and it does not announce `iss`.
+    has_page_elsewhere: AtomicBool,
 }
 
 impl Guarded {
+    fn publish(&self, metadata: Value) -> Result<Json<Value>, StatusCode> {
+        let has_metadata = self.has_metadata.load(Ordering::SeqCst);
+        has_metadata
+            .then_some(Json(metadata))
+            .ok_or(StatusCode::NOT_FOUND)
+    }
+
     fn is_right_resource(&self, resource: Option<&String>) -> bool {
         if self.rejects_resource.load(Ordering::SeqCst) {
             resource.is_none()
@@ -115,6 +126,8 @@ async fn serve(lifetime_s: u64) -> Running {
         requests_elsewhere: AtomicUsize::new(0),
         announces_pkce: AtomicBool::new(true),
         reads_documents: AtomicBool::new(false),
+        has_metadata: AtomicBool::new(true),
+        has_page_elsewhere: AtomicBool::new(false),
     });
     let app = Router::new()
         .route("/mcp", post(answer))
@@ -130,9 +143,9 @@ async fn serve(lifetime_s: u64) -> Running {
     Running { guarded, url, task }
 }
 
-async fn resource(State(guarded): State<Arc<Guarded>>) -> Json<Value> {
+async fn resource(State(guarded): State<Arc<Guarded>>) -> Result<Json<Value>, StatusCode> {
     let origin = &guarded.origin;
-    Json(
+    guarded.publish(
         json!({ "resource": format!("{origin}/mcp"), "authorization_servers": [origin], "scopes_supported": ["tools"] }),
     )
 }
@@ -142,7 +155,7 @@ async fn elsewhere(State(guarded): State<Arc<Guarded>>) -> StatusCode {
     StatusCode::BAD_REQUEST
 }
 
-async fn metadata(State(guarded): State<Arc<Guarded>>) -> Json<Value> {
+async fn metadata(State(guarded): State<Arc<Guarded>>) -> Result<Json<Value>, StatusCode> {
     let at = |path: &str| format!("{}{path}", guarded.origin);
     let token_endpoint = if guarded.has_moved.load(Ordering::SeqCst) {
         guarded.metadata_requests.fetch_add(1, Ordering::SeqCst);
@@ -154,12 +167,17 @@ async fn metadata(State(guarded): State<Arc<Guarded>>) -> Json<Value> {
         .has_registration
         .load(Ordering::SeqCst)
         .then(|| at("/register"));
-    Json(json!({
-        "issuer": guarded.origin, "authorization_endpoint": at("/authorize"), "token_endpoint": token_endpoint,
+    let has_page_elsewhere = guarded.has_page_elsewhere.load(Ordering::SeqCst);
+    let mut page = at("/authorize");
+    if has_page_elsewhere {
+        page = page.replace("127.0.0.1", "localhost");
+    }
+    guarded.publish(json!({
+        "issuer": guarded.origin, "authorization_endpoint": page, "token_endpoint": token_endpoint,
         "registration_endpoint": registration, "response_types_supported": ["code"],
         "code_challenge_methods_supported": guarded.announces_pkce.load(Ordering::SeqCst).then_some(["S256"]),
         "client_id_metadata_document_supported": guarded.reads_documents.load(Ordering::SeqCst),
-        "authorization_response_iss_parameter_supported": true,
+        "authorization_response_iss_parameter_supported": !has_page_elsewhere,
         "token_endpoint_auth_methods_supported": ["client_secret_post", "none"],
     }))
 }
@@ -208,7 +226,8 @@ async fn token(
             }
         }
         "refresh_token" => {
-            if form["refresh_token"] != *guarded.refresh.lock() {
+            // Entra requires the scopes again.
+            if form["refresh_token"] != *guarded.refresh.lock() || !form.contains_key("scope") {
                 return refused();
             }
             guarded.refreshed.fetch_add(1, Ordering::SeqCst);
@@ -290,7 +309,7 @@ fn register_at(bed: &Bed, server: &Running) {
 
 /// Opens the login page like a browser, and returns the callback of the authorization server.
 async fn agree(url: &str) -> Fields {
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
     let browser = http_client::builder()
         .redirect(reqwest::redirect::Policy::none())
         .no_proxy()
@@ -389,6 +408,40 @@ async fn a_token_is_renewed_before_it_expires() {
     let refreshed = || server.guarded.refreshed.load(Ordering::SeqCst) >= 2;
     testkit::eventually(testkit::PATIENCE, refreshed).await.unwrap();
     assert_eq!(text(&admitted(&bed).await), "in", "the refresh token rotates");
+}
+
+#[tokio::test]
+async fn a_login_needs_iss_only_where_it_is_announced() {
+    for (has_metadata, has_page_elsewhere, needs_iss) in
+        [(true, false, true), (true, true, false), (false, false, false)]
+    {
+        let bed = Bed::new().await;
+        let server = serve(3_600).await;
+        let guarded = &server.guarded;
+        guarded.has_metadata.store(has_metadata, Ordering::SeqCst);
+        guarded.omits_challenge.store(!has_metadata, Ordering::SeqCst);
+        guarded
+            .has_page_elsewhere
+            .store(has_page_elsewhere, Ordering::SeqCst);
+        register_at(&bed, &server);
+        let login = ServerLogin {
+            scopes: vec!["tools".to_owned()],
+            ..ServerLogin::default()
+        };
+        let logins = bed.upstreams.logins();
+        let started = logins.start(&name("guarded"), login, REDIRECT_URI).await;
+        let back = agree(&started.unwrap().url.unwrap()).await;
+        let completed = logins.complete(&back["state"], &back["code"], None).await;
+        assert_eq!(completed.is_err(), needs_iss, "{completed:?}");
+        if needs_iss {
+            continue;
+        }
+        assert_eq!(text(&admitted(&bed).await), "in");
+        // Also a login without an issuer is renewed.
+        *guarded.admitted.lock() = "another".to_owned();
+        assert_eq!(text(&admitted(&bed).await), "in");
+        assert_eq!(guarded.refreshed.load(Ordering::SeqCst), 1);
+    }
 }
 
 #[tokio::test]
