@@ -2,9 +2,7 @@
 
 use std::borrow::Cow;
 
-use mail_parser::decoders::base64::base64_decode;
-use mail_parser::decoders::quoted_printable::quoted_printable_decode;
-use mail_parser::{Address, Encoding, Message, MessageParser, MessagePart, MimeHeaders, PartType};
+use mail_parser::{AddressList, Mailbox, MessageParser, MessagePart, PartKind, PartRole};
 
 use super::omissions::Omissions;
 use super::{DEPTH_MAX, Kind, KindError, Part, ReadError, Sink, charset, page, read_within};
@@ -16,8 +14,9 @@ pub fn read(file: &[u8], depth: usize, sink: &mut Sink<'_>) -> Result<(), ReadEr
     let mail = MessageParser::default()
         .parse(file)
         .ok_or_else(|| ReadError::Damaged("no email headers found".to_owned()))?;
-    let mut text = format!("# {}\n\n", mail.subject().unwrap_or("Mail without a subject"));
-    if let Some(subject) = mail.subject() {
+    let subject = mail.subject().filter(|subject| !subject.is_empty());
+    let mut text = format!("# {}\n\n", subject.unwrap_or("Mail without a subject"));
+    if let Some(subject) = subject {
         text.push_str(&format!("Subject: {subject}\n"));
     }
     for (what, who) in [("From", mail.from()), ("To", mail.to()), ("Cc", mail.cc())] {
@@ -29,10 +28,10 @@ pub fn read(file: &[u8], depth: usize, sink: &mut Sink<'_>) -> Result<(), ReadEr
         text.push_str(&format!("Date: {}\n", sent(&date.to_rfc3339())));
     }
     text.push('\n');
-    for body in mail.text_bodies() {
-        match &body.body {
-            PartType::Text(said) => text.push_str(&decoded(&mail, body, said, sink)?),
-            PartType::Html(said) => page::read(&decoded(&mail, body, said, sink)?, &mut |part| match part {
+    for body in mail.text_body() {
+        match body.kind() {
+            PartKind::Text => text.push_str(&decoded(body, sink)?),
+            PartKind::Html => page::read(&decoded(body, sink)?, &mut |part| match part {
                 Part::Text(words) => {
                     text.push_str(words.trim_end());
                     Ok(())
@@ -44,7 +43,7 @@ pub fn read(file: &[u8], depth: usize, sink: &mut Sink<'_>) -> Result<(), ReadEr
         text.push_str("\n\n");
     }
     sink(Part::Text(text))?;
-    for (number, attached) in mail.attachments().enumerate() {
+    for (number, attached) in mail.root().parts().filter(is_attached).enumerate() {
         let name = attached.attachment_name().unwrap_or("without a name");
         sink(Part::Text(format!("\n\n## Attachment: {name}\n\n")))?;
         let read = if number >= ATTACHMENTS_MAX {
@@ -56,7 +55,7 @@ pub fn read(file: &[u8], depth: usize, sink: &mut Sink<'_>) -> Result<(), ReadEr
                 "it is nested in more than {DEPTH_MAX} files"
             )))
         } else {
-            read_attached(&mail, attached, name, depth + 1, sink)
+            read_attached(attached, name, depth + 1, sink)
         };
         match read {
             Ok(()) => {}
@@ -71,17 +70,21 @@ pub fn read(file: &[u8], depth: usize, sink: &mut Sink<'_>) -> Result<(), ReadEr
     Ok(())
 }
 
+/// Whether a part is read as an attachment. The parser's own list lacks pictures that stand between the texts.
+fn is_attached(part: &MessagePart<'_>) -> bool {
+    part.is_attachment() || matches!(part.role(), PartRole::MediaBody | PartRole::Dropped)
+}
+
 fn read_attached(
-    mail: &Message<'_>,
-    attached: &MessagePart<'_>,
+    attached: MessagePart<'_>,
     name: &str,
     depth: usize,
     sink: &mut Sink<'_>,
 ) -> Result<(), ReadError> {
-    let (file, kind) = match &attached.body {
-        PartType::Message(mail) => (mail.raw_message().to_vec(), Kind::Mail),
+    let (file, kind) = match attached.kind() {
+        PartKind::Message(mail) => (mail.raw().to_vec(), Kind::Mail),
         _ => {
-            let file = original(mail, attached).unwrap_or_else(|| attached.contents().to_vec());
+            let file = attached.decoded().into_owned();
             let kind = Kind::of(name, None, &file).map_err(|error| {
                 let (KindError::Unknown { is, .. } | KindError::Mismatch { is, .. }) = error;
                 ReadError::Unclear(format!("the file is {is}"))
@@ -107,38 +110,19 @@ fn read_attached(
 }
 
 /// The encoding that a part declares.
-fn declared<'a>(part: &'a MessagePart<'_>) -> Option<&'a str> {
+fn declared(part: MessagePart<'_>) -> Option<&str> {
     part.content_type()?.attribute("charset")
 }
 
 /// The text of a part. An encoding that is not declared is detected.
-fn decoded<'a>(
-    mail: &Message<'_>,
-    part: &MessagePart<'_>,
-    said: &'a str,
-    sink: &mut Sink<'_>,
-) -> Result<Cow<'a, str>, ReadError> {
-    let is_clear =
-        said.is_ascii() || (declared(part).is_some() && !said.contains(char::REPLACEMENT_CHARACTER));
-    match original(mail, part) {
-        Some(bytes) if !is_clear => {
-            let encoding = declared(part).and_then(|label| charset::credible(&bytes, label));
-            charset::reported(&bytes, encoding, sink).map(Cow::Owned)
-        }
-        _ => Ok(Cow::Borrowed(said)),
+fn decoded<'a>(part: MessagePart<'a>, sink: &mut Sink<'_>) -> Result<Cow<'a, str>, ReadError> {
+    let said = part.text().unwrap_or_default();
+    if said.is_ascii() || (declared(part).is_some() && !said.contains(char::REPLACEMENT_CHARACTER)) {
+        return Ok(said);
     }
-}
-
-/// The bytes of a part as its sender had them.
-fn original(mail: &Message<'_>, part: &MessagePart<'_>) -> Option<Vec<u8>> {
-    let sent = mail
-        .raw_message()
-        .get(part.offset_body as usize..part.offset_end as usize)?;
-    match part.encoding {
-        Encoding::None => Some(sent.to_vec()),
-        Encoding::QuotedPrintable => quoted_printable_decode(sent),
-        Encoding::Base64 => base64_decode(sent),
-    }
+    let bytes = part.decoded();
+    let encoding = declared(part).and_then(|label| charset::credible(&bytes, label));
+    charset::reported(&bytes, encoding, sink).map(Cow::Owned)
 }
 
 /// `2026-12-14T09:12:00+01:00` as `2026-12-14 09:12 (UTC+01:00)`.
@@ -150,12 +134,12 @@ fn sent(date: &str) -> String {
     }
 }
 
-fn people(who: &Address<'_>) -> String {
-    let person = |person: &mail_parser::Addr<'_>| match (person.name(), person.address()) {
+fn people(who: AddressList<'_>) -> String {
+    let person = |person: Mailbox<'_>| match (person.name(), person.address()) {
         (Some(name), Some(address)) => format!("{name} <{address}>"),
         (name, address) => name.or(address).unwrap_or_default().to_owned(),
     };
-    who.iter().map(person).collect::<Vec<_>>().join(", ")
+    who.mailboxes().map(person).collect::<Vec<_>>().join(", ")
 }
 
 #[cfg(test)]
@@ -236,6 +220,21 @@ mod tests {
         let header = "Subject: Rent\nFrom: Ada <ada@example.com>\nDate: 2026-12-14 09:12 (UTC+01:00)\n";
         assert!(text(mail).contains(header), "{}", text(mail));
         assert_eq!(sent("2026-12-14T09:12:00Z"), "2026-12-14 09:12 (UTC)");
+    }
+
+    #[test]
+    fn an_empty_subject_is_none() {
+        let text = text(b"Subject:\r\nFrom: ada@example.com\r\n\r\nHello\r\n");
+        assert!(text.starts_with("# Mail without a subject\n\nFrom: "), "{text}");
+    }
+
+    #[test]
+    fn a_picture_between_the_texts_is_an_attachment() {
+        let mail =
+            b"Subject: a\r\nContent-Type: multipart/mixed; boundary=x\r\n\r\n--x\r\n\r\nSee there.\r\n\
+            --x\r\nContent-Type: image/heic\r\nContent-Disposition: inline; filename=b.heic\r\n\
+            Content-Transfer-Encoding: base64\r\n\r\nAAAAGGZ0eXBoZWljAAAAAG1pZjFoZWlj\r\n--x--\r\n";
+        assert!(text(mail).contains("## Attachment: b.heic"), "{}", text(mail));
     }
 
     #[test]
