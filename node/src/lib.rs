@@ -29,6 +29,6 @@ pub fn main() -> ExitCode {
         return troupe_sandbox::serve(&socket.to_string_lossy());
     }
     // Fails only if a provider is installed already, which serves as well.
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
     exit::end_process(cli::run())
 }

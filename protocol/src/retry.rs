@@ -48,7 +48,7 @@ pub fn retry_after(headers: &HeaderMap, now: SystemTime) -> Option<Duration> {
         return Some(Duration::from_secs(seconds.into()));
     }
     let at = jiff::fmt::rfc2822::parse(value).ok()?.timestamp();
-    SystemTime::from(at).duration_since(now).ok()
+    SystemTime::try_from(at).ok()?.duration_since(now).ok()
 }
 
 #[cfg(test)]

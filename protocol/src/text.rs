@@ -139,7 +139,7 @@ pub fn quoted(word: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{counted, escape_markdown, shortened, shortened_between_words, with_visible_marks};
+    use super::*;
 
     #[test]
     fn markup_is_escaped_and_plain_text_stays() {

@@ -34,7 +34,7 @@ pub struct Answer {
 pub fn http_client() -> Client {
     static PROVIDER: OnceLock<()> = OnceLock::new();
     PROVIDER.get_or_init(|| {
-        let _ = rustls::crypto::ring::default_provider().install_default();
+        let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
     });
     let here = SocketAddr::from(([127, 0, 0, 1], 0));
     Client::builder()

@@ -74,8 +74,8 @@ impl Machines {
     }
 
     /// Sets the machine's wall clock to this moment, from which it runs on.
-    pub fn set_time(&self, node: usize, moment: impl Into<SystemTime>) {
-        let ahead_s = match moment.into().duration_since(SystemTime::now()) {
+    pub fn set_time(&self, node: usize, moment: impl TryInto<SystemTime, Error: std::fmt::Debug>) {
+        let ahead_s = match moment.try_into().unwrap().duration_since(SystemTime::now()) {
             Ok(ahead) => ahead.as_secs_f64(),
             Err(behind) => -behind.duration().as_secs_f64(),
         };

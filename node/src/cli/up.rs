@@ -226,7 +226,7 @@ async fn serve(
         }
         () = removed => {
             tracing::error!("stopping: {REMOVED}");
-            finish(node).await?;
+            let _ = finish(node).await?;
             drop(node_file);
             Err(CliError::Failed(format!("{}: {REMOVED}", Code::JoinRefused)))
         }

@@ -103,7 +103,7 @@ impl Bed {
     }
 
     async fn start(change: impl FnOnce(&mut Config), join: Option<SecretString>) -> Self {
-        let _ = rustls::crypto::ring::default_provider().install_default();
+        let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let folder = tempfile::tempdir().unwrap();
         let mut config = Config::default();
         config.node.data = folder.path().join("data").display().to_string();

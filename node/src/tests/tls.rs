@@ -78,7 +78,9 @@ async fn http_2_and_websockets_work_over_tls() {
 
     let mut roots = RootCertStore::empty();
     roots.add(certificate.der().clone()).unwrap();
-    let config = ClientConfig::builder()
+    let config = ClientConfig::builder_with_provider(rustls::crypto::aws_lc_rs::default_provider().into())
+        .with_safe_default_protocol_versions()
+        .unwrap()
         .with_root_certificates(roots)
         .with_no_client_auth();
     let stream = TcpStream::connect(bed.node.state.config.edge.listen)

@@ -23,7 +23,7 @@ struct Bed {
 }
 
 async fn bed(restarts_max: u64) -> Bed {
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
     let folder = tempfile::tempdir().unwrap();
     let mut config = Config::default();
     config.node.data = folder.path().join("data").display().to_string();

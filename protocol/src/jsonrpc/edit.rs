@@ -147,9 +147,9 @@ pub fn response(id: &str, member: &str, value: &str) -> String {
 
 /// As [`response`], in the memory of the value: a large one is not copied.
 pub fn into_response(id: &str, member: &str, value: String) -> Vec<u8> {
-    let mut start = SmallVec::<[u8; 96]>::new();
+    let mut start = SmallVec::<u8, 96>::new();
     for part in [r#"{"jsonrpc":"2.0","id":"#, id, ",\"", member, "\":"] {
-        start.extend_from_slice(part.as_bytes());
+        start.extend_from_slice_copy(part.as_bytes());
     }
     let length = value.len();
     let mut out = value.into_bytes();
@@ -332,7 +332,7 @@ fn splice(text: &str, span: Range<usize>, replacement: &str) -> String {
 }
 
 /// The members of an object; `None` if the text is another value.
-fn members(text: &str) -> Option<SmallVec<[Member<'_>; 6]>> {
+fn members(text: &str) -> Option<SmallVec<Member<'_>, 6>> {
     if !text.starts_with('{') {
         return None;
     }

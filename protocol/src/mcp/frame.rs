@@ -73,8 +73,8 @@ impl Dialect {
         trace: Option<TraceParent>,
     ) -> String {
         let id = id.to_compact_string();
-        let mut set = SmallVec::<[_; 5]>::new();
-        let mut remove = SmallVec::<[_; 4]>::new();
+        let mut set = SmallVec::<_, 5>::new();
+        let mut remove = SmallVec::<_, 4>::new();
         match self.era() {
             Era::Modern => set.extend(self.hop_members(client)),
             Era::Legacy => remove.extend(HOP_KEYS),

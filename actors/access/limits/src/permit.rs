@@ -24,7 +24,7 @@ const TOO_MANY_COUNTS_MS: u64 = 60_000;
 /// The right to make a call. Dropped when the call has ended.
 #[derive(Debug, Default)]
 #[must_use = "limits on calls at once count the call until the permit is dropped"]
-pub struct CallAllowance(SmallVec<[TakenQuota; 2]>);
+pub struct CallAllowance(SmallVec<TakenQuota, 2>);
 
 #[derive(Debug)]
 struct TakenQuota {
@@ -55,7 +55,7 @@ impl Drop for CallAllowance {
     }
 }
 
-type Charges = SmallVec<[Charge; 2]>;
+type Charges = SmallVec<Charge, 2>;
 
 /// Whether a call may begin.
 pub enum Admission {

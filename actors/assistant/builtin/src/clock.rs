@@ -27,7 +27,7 @@ pub fn current_time(arguments: CurrentTime, now: Timestamp) -> Result<Value, Bui
                 "`timezone` must be an IANA time zone such as Asia/Tokyo, not {name:?}"
             ))
         })?;
-    let local = now.to_zoned(zone);
+    let local = now.to_zoned_datetime(zone);
     let answer = json!({
         "timezone": local.time_zone().iana_name().unwrap_or("UTC"),
         "datetime": local.strftime("%Y-%m-%dT%H:%M:%S%:z").to_string(),

@@ -47,7 +47,7 @@ mod tables;
 mod talk;
 
 use futures::future::BoxFuture;
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use serde::Deserialize;
 use troupe_protocol::conversation::ReplacedText;
 use troupe_protocol::document::DocumentId;
@@ -102,7 +102,7 @@ async fn alone<T>(
     let tools = Tools::new(tools);
     let memo = Memo::default();
     let ask = Ask {
-        sentence: Sentence::read(text, &Zoned::now()),
+        sentence: Sentence::read(text, &ZonedDateTime::now()),
         tools: &tools,
         memo: &memo,
         turns: &[],

@@ -48,7 +48,7 @@ fn examples() -> Vec<String> {
         .collect()
 }
 
-fn now() -> Zoned {
+fn now() -> ZonedDateTime {
     "2026-03-04T10:00[UTC]".parse().unwrap()
 }
 

@@ -30,7 +30,7 @@ impl Endpoint {
     #[expect(clippy::disallowed_methods, reason = "the endpoint ends with its handle")]
     async fn start() -> Self {
         // A node has one from its start.
-        let _ = rustls::crypto::ring::default_provider().install_default();
+        let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = Url::parse(&format!("http://{}/v1", listener.local_addr().unwrap())).unwrap();
         let models = json!({ "data": [{ "id": "good", "context_length": 8192 }, { "id": "embed-small" }] });

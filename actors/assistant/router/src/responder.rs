@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use serde_json::Value;
 use troupe_protocol::access::EarlierRead;
 use troupe_protocol::approval::Approval;
@@ -63,7 +63,7 @@ pub struct ResponderRequest<'a> {
     /// The latest [`TurnStep::memo`] of the last few turns.
     pub memo: Option<&'a Value>,
     pub tools: &'a dyn Toolbox,
-    pub now: &'a Zoned,
+    pub now: &'a ZonedDateTime,
     /// Whether further calls are allowed. Otherwise the results so far have to do.
     pub may_call: bool,
     /// Whether the turn has tried to read the screen.

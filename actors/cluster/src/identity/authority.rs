@@ -162,7 +162,7 @@ fn set_validity(params: &mut CertificateParams, now: jiff::Timestamp) {
     let day = |days: i64| {
         let second = now.as_second() + days * DAY_S;
         let moment = jiff::Timestamp::from_second(second).unwrap_or(now);
-        let date = moment.to_zoned(jiff::tz::TimeZone::UTC).date();
+        let date = moment.to_zoned_datetime(jiff::tz::TimeZone::UTC).date();
         let part = |number: i8| u8::try_from(number).unwrap_or(1);
         rcgen::date_time_ymd(i32::from(date.year()), part(date.month()), part(date.day()))
     };

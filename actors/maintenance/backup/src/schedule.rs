@@ -150,7 +150,7 @@ impl BackupDirectory {
         let name = name.strip_prefix(FILE_PREFIX)?.strip_suffix(FILE_SUFFIX)?;
         let time = name.strip_prefix(&self.node)?.strip_prefix('-')?;
         let time = jiff::civil::DateTime::strptime(TIME_FORMAT, time).ok()?;
-        Some(time.to_zoned(jiff::tz::TimeZone::UTC).ok()?.timestamp())
+        Some(time.to_zoned_datetime(jiff::tz::TimeZone::UTC).ok()?.timestamp())
     }
 }
 

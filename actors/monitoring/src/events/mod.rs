@@ -21,6 +21,7 @@ mod sentences;
 mod webhook;
 
 use std::sync::Arc;
+use std::time::SystemTime;
 
 use parking_lot::Mutex;
 use troupe_cluster::ClusterHandle;
@@ -185,7 +186,8 @@ impl EventsHandle {
     /// Adds a new event or a later version of one. The webhook gets the final version.
     fn put_into(&self, batch: &mut RecordBatch, mut event: ClusterEvent) -> Result<(), StoreError> {
         if event.id.is_empty() {
-            event.id = Ulid::from_datetime(event.at.as_jiff().into()).to_string();
+            let at = event.at.as_jiff().try_into().unwrap_or(SystemTime::UNIX_EPOCH);
+            event.id = Ulid::from_datetime(at).to_string();
         }
         let is_open = event
             .failover

@@ -93,7 +93,7 @@ impl SecretSource for InMemoryVault {
         let fails = |failures: usize| failures.checked_sub(1);
         if self
             .failures
-            .fetch_update(Ordering::SeqCst, Ordering::SeqCst, fails)
+            .try_update(Ordering::SeqCst, Ordering::SeqCst, fails)
             .is_ok()
         {
             return async move { Err(failure(Code::NoQuorum)) }.boxed();

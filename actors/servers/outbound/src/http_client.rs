@@ -41,7 +41,7 @@ pub const HEADERS_MAX: usize = 2_048;
 )]
 pub fn builder() -> ClientBuilder {
     // The provider belongs to the process; a second installation fails without effect.
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
     Client::builder().user_agent(AGENT)
 }
 

@@ -40,7 +40,7 @@ mod wire;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use troupe_blobs::BlobOwner;
 use troupe_connections::upstream::HomeManager;
@@ -318,7 +318,9 @@ impl DataOwner for PlacementHandle {
     }
 
     fn erase_local<'a>(&'a self, local: &'a LocalErasure) -> MaintenanceStep<'a, bool> {
-        let spared_from = local.spared_from.map(|time| time.as_jiff().into());
+        let spared_from = local.spared_from.map(|time| {
+            SystemTime::UNIX_EPOCH + Duration::from_millis(u64::try_from(time.unix_ms()).unwrap_or(0))
+        });
         Box::pin(async move {
             self.erase_homes(&local.erasure.identities(), spared_from)
                 .await

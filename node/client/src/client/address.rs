@@ -51,7 +51,7 @@ mod tests {
 
     /// Finding a node sends nothing.
     fn find(node: Option<&str>, key: Option<&str>, has_admin_key: bool) -> Result<String, String> {
-        let _ = rustls::crypto::ring::default_provider().install_default();
+        let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let folder = tempfile::tempdir().unwrap();
         let node_file = r#"{"url":"http://192.0.2.7:7500","pid":1}"#;
         std::fs::write(folder.path().join(NODE_FILE), node_file).unwrap();

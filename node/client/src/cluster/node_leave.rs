@@ -179,7 +179,7 @@ mod tests {
     use std::sync::Arc;
 
     use rcgen::{CertificateParams, KeyPair};
-    use rustls::{ServerConfig, crypto::ring, pki_types::PrivateKeyDer};
+    use rustls::{ServerConfig, crypto::aws_lc_rs, pki_types::PrivateKeyDer};
     use tokio::{
         io::{AsyncReadExt, AsyncWriteExt},
         net::TcpListener,
@@ -190,7 +190,7 @@ mod tests {
 
     /// The files of a pod's service account, and a stand-in for the Kubernetes API that answers one request.
     async fn ask(status: &str, body: &str) -> (Result<Value, CliError>, String) {
-        let _ = ring::default_provider().install_default();
+        let _ = aws_lc_rs::default_provider().install_default();
         let key = KeyPair::generate().unwrap();
         let certificate = CertificateParams::new(vec!["localhost".to_owned()]).unwrap();
         let certificate = certificate.self_signed(&key).unwrap();
@@ -203,7 +203,9 @@ mod tests {
             fs::write(account.path().join(name), text).unwrap();
         }
         let key = PrivateKeyDer::Pkcs8(key.serialize_der().into());
-        let tls = ServerConfig::builder()
+        let tls = ServerConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()))
+            .with_safe_default_protocol_versions()
+            .unwrap()
             .with_no_client_auth()
             .with_single_cert(vec![certificate.der().clone()], key)
             .unwrap();

@@ -49,7 +49,7 @@ impl Site {
         let parameters = CertificateParams::new(vec![host.to_owned()]).unwrap();
         let certificate = parameters.self_signed(&pair).unwrap();
         std::fs::write(site.certificate.path(), certificate.pem()).unwrap();
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
         let config = ServerConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
             .unwrap()

@@ -155,7 +155,7 @@ fn an_assertion_is_from_the_client_for_troupe_and_expires_soon() {
         changed[claim] = value;
         assert!(!is_valid(&sign(&changed, &key), &public), "{changed}");
     }
-    let shared = EncodingKey::from_secret(&[7; 32]);
+    let shared = EncodingKey::from_secret(&[7; 32]).unwrap();
     let jwt = encode(&Header::new(Algorithm::HS256), &claims, &shared).unwrap();
     assert!(!is_valid(&jwt, &public));
     assert!(!is_valid(

@@ -197,7 +197,7 @@ async fn foreign_and_expired_tokens_are_refused() {
     let forged = encode(
         &header,
         &server.claims(),
-        &EncodingKey::from_secret(shared.as_bytes()),
+        &EncodingKey::from_secret(shared.as_bytes()).unwrap(),
     );
     tokens.push(("signed with the public key", forged.unwrap()));
     for (name, value) in [

@@ -238,7 +238,7 @@ impl<V: Default> CountersByName<V> {
         if let Some(added) = known.get(name) {
             return Some(Arc::clone(added));
         }
-        left.fetch_update(Relaxed, Relaxed, |left| left.checked_sub(1))
+        left.try_update(Relaxed, Relaxed, |left| left.checked_sub(1))
             .ok()?;
         let added = Arc::<V>::default();
         let mut grown = FastMap::clone(&known);

@@ -127,12 +127,9 @@ fn signature(secret: &SecretString, id: &str, timestamp: &str, body: &str) -> Re
             .map_err(|_| "the secret of the webhook is not valid Base64 after `whsec_`".to_owned())?,
         None => secret.as_bytes().to_vec(),
     };
+    let key = EncodingKey::from_secret(&key).map_err(|_| "the secret of the webhook is empty".to_owned())?;
     let signed = format!("{id}.{timestamp}.{body}");
-    let signature = crypto::sign(
-        signed.as_bytes(),
-        &EncodingKey::from_secret(&key),
-        Algorithm::HS256,
-    );
+    let signature = crypto::sign(signed.as_bytes(), &key, Algorithm::HS256);
     let signature = signature.map_err(|error| error.to_string())?;
     let signature = URL_SAFE_NO_PAD
         .decode(signature)

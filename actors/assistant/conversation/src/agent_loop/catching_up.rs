@@ -161,7 +161,7 @@ impl ModelTurn {
         }
         let at = jiff::Timestamp::from_millisecond(turn.at.unix_ms()).unwrap_or_default();
         let at = at
-            .to_zoned(ConversationState::time_zone(&self.turns[..=before.len()]))
+            .to_zoned_datetime(ConversationState::time_zone(&self.turns[..=before.len()]))
             .strftime("%A, %Y-%m-%d %H:%M %:z (%Q)")
             .to_string();
         text += &format!("\n\n<sent by={:?} at={at:?}/>", self.principal.name);

@@ -121,7 +121,7 @@ fn respond(log: &mut StepLog, task: ResponderTask, ctx: &Context<ConversationAct
                     turns: &turns,
                     memo: memo.as_ref(),
                     tools: &tools,
-                    now: &clock::precise().to_zoned(ConversationState::time_zone(&turns)),
+                    now: &clock::precise().to_zoned_datetime(ConversationState::time_zone(&turns)),
                     may_call: *may_call,
                     has_looked,
                     has_model: tools.router.language_models().is_any(),

@@ -1,6 +1,6 @@
 //! Times of day and time zones.
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use jiff::civil::Time;
 use troupe_protocol::text::escape_markdown;
 
@@ -22,7 +22,7 @@ pub fn name(found: &Found<'_, Recipe>, slot: &str) -> Option<String> {
 }
 
 /// The time at the place of a question, or else here. Nothing if its region is elsewhere: "Paris, Texas".
-pub fn there(found: &Found<'_, Recipe>, now: &Zoned) -> Option<Zoned> {
+pub fn there(found: &Found<'_, Recipe>, now: &ZonedDateTime) -> Option<ZonedDateTime> {
     let Some(zone) = found.value("place") else {
         return Some(now.clone());
     };
@@ -58,7 +58,7 @@ pub fn hours(found: &Found<'_, Recipe>) -> Option<Outcome> {
     Some(Outcome::said(text).noting(|memo| memo.amount = Some(amount)))
 }
 
-pub fn difference(found: &Found<'_, Recipe>, there: &Zoned) -> Option<Outcome> {
+pub fn difference(found: &Found<'_, Recipe>, there: &ZonedDateTime) -> Option<Outcome> {
     let other = there.in_tz(found.value("other")?).ok()?;
     let minutes = there.offset().duration_since(other.offset()).as_mins();
     let first = name(found, "place")?;
@@ -72,7 +72,7 @@ pub fn difference(found: &Found<'_, Recipe>, there: &Zoned) -> Option<Outcome> {
 }
 
 /// The next change of the clocks.
-pub fn change(found: &Found<'_, Recipe>, there: &Zoned) -> Option<Outcome> {
+pub fn change(found: &Found<'_, Recipe>, there: &ZonedDateTime) -> Option<Outcome> {
     let zone = there.time_zone();
     let next = zone
         .following(there.timestamp())
@@ -103,7 +103,7 @@ pub fn change(found: &Found<'_, Recipe>, there: &Zoned) -> Option<Outcome> {
     Some(Outcome::said(text).noting(|memo| memo.date = Some(date)))
 }
 
-pub fn zone(found: &Found<'_, Recipe>, there: &Zoned) -> Option<Outcome> {
+pub fn zone(found: &Found<'_, Recipe>, there: &ZonedDateTime) -> Option<Outcome> {
     let place = name(found, "place")?;
     let zone = found.value("place")?;
     let offset = there.strftime("UTC%:z");
@@ -116,7 +116,7 @@ pub fn zone(found: &Found<'_, Recipe>, there: &Zoned) -> Option<Outcome> {
     )))
 }
 
-pub fn unknown_zone(found: &Found<'_, Recipe>, now: &Zoned) -> Option<Outcome> {
+pub fn unknown_zone(found: &Found<'_, Recipe>, now: &ZonedDateTime) -> Option<Outcome> {
     // "The meeting" and "my server" are no places; a file may know their zone.
     let words = found.part("name");
     if words.is_some_and(|words| FORMS.longest("my", &words, 0).is_some() || FORMS.is("it", &words)) {

@@ -7,7 +7,7 @@ mod clocks;
 mod days;
 
 use jiff::civil::Date;
-use jiff::{Unit, Zoned};
+use jiff::{Unit, ZonedDateTime};
 
 use crate::asking::{Ask, Outcome};
 use crate::english::{holidays, tense};
@@ -46,7 +46,7 @@ pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
 
 struct Question<'a> {
     found: &'a Found<'a, Recipe>,
-    now: &'a Zoned,
+    now: &'a ZonedDateTime,
     looks_back: bool,
 }
 

@@ -146,7 +146,7 @@ pub async fn measure(request: &Request<'_>) -> Tried {
         );
     }
     let time = Timestamp::from_second(*value).map_err(|_| Stop::Unfit)?;
-    let time = time.to_zoned(request.ask.sentence.now.time_zone().clone());
+    let time = time.to_zoned_datetime(request.ask.sentence.now.time_zone().clone());
     let text = format!("{start} was last changed on {}.", time.strftime("%F %T"));
     Ok(answered(text, file, read).noting(|memo| memo.date = Some(time.date())))
 }

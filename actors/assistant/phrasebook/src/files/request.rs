@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use serde::Deserialize;
 use troupe_protocol::text::escape_markdown;
 use troupe_router::responder::{PlannedCall, ReadCall};
@@ -188,7 +188,7 @@ pub fn calling(call: Option<PlannedCall>, told: String, file: &File) -> Tried {
 
 /// Whether a request says, without any condition, that this file is to get this text in place of its own.
 pub fn asks_to_replace(request: &str, file: &str, text: &str) -> bool {
-    let sentence = Sentence::read(request, &Zoned::default());
+    let sentence = Sentence::read(request, &ZonedDateTime::default());
     FILES.matching(&sentence).iter().any(|found| {
         let is_clear = |words: Sentence| !contains(&FILES, "unclear", &words);
         found.recipe.does == Action::Overwrite

@@ -56,7 +56,7 @@ pub async fn answer(repository: &Repository<'_>, found: &Found<'_>) -> Option<Ou
     let mut commits = Vec::new();
     for entry in log.text().split("\nCommit: ").skip(1).take(COMMITS_MAX) {
         let time = field(entry, "Date:").parse::<jiff::Timestamp>().ok();
-        commits.extend(time.map(|time| (entry, time.to_zoned(now.time_zone().clone()).date())));
+        commits.extend(time.map(|time| (entry, time.to_zoned_datetime(now.time_zone().clone()).date())));
     }
     let searched = counted(commits.first().and(Some(commits.len()))?, "commit");
     let is_by = |entry| person.is_none_or(|person| has_all(field(entry, "Author:"), person));

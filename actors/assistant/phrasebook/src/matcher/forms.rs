@@ -129,7 +129,7 @@ impl<Recipe: DeserializeOwned> Forms<Recipe> {
 
     /// What is wrong with the file: unknown names, and examples that their form does not match.
     #[cfg(test)]
-    pub fn faults(&self, now: &jiff::Zoned) -> Vec<String> {
+    pub fn faults(&self, now: &jiff::ZonedDateTime) -> Vec<String> {
         let Grammar { rules, lists } = &self.grammar;
         let patterns = self.forms.iter().flat_map(|form| &form.says);
         let patterns = patterns

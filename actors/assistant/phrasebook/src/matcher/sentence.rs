@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 
 use super::forms::COMMON;
 
@@ -51,12 +51,12 @@ pub struct Sentence {
     /// With punctuation, except at both ends.
     pub words: Vec<Word>,
     /// What "tomorrow" is counted from.
-    pub now: Zoned,
+    pub now: ZonedDateTime,
 }
 
 impl Sentence {
     /// A message without its polite opening and ending.
-    pub fn read(text: &str, now: &Zoned) -> Self {
+    pub fn read(text: &str, now: &ZonedDateTime) -> Self {
         let mut sentence = Self::exact(text, now);
         while let Some(end) = COMMON
             .longest("opening", &sentence, 0)
@@ -79,7 +79,7 @@ impl Sentence {
     }
 
     /// All words of a text.
-    pub fn exact(text: &str, now: &Zoned) -> Self {
+    pub fn exact(text: &str, now: &ZonedDateTime) -> Self {
         let mut words = Vec::new();
         let mut at = 0;
         while let Some(skipped) = text[at..].find(|letter: char| !letter.is_whitespace()) {

@@ -1,6 +1,6 @@
 #![allow(clippy::unwrap_used)]
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
@@ -16,7 +16,7 @@ says = ["add {item} to [my] {list} list [{speed:speed}]", "sum of <numbers>", "{
 template = "{item}|{list}"
 "#;
 
-fn now() -> Zoned {
+fn now() -> ZonedDateTime {
     "2026-03-04T10:00[UTC]".parse().unwrap()
 }
 

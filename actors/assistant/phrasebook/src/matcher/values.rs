@@ -12,7 +12,7 @@
 
 use std::ops::Range;
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use troupe_words::places;
 
 use super::sentence::Sentence;
@@ -53,7 +53,7 @@ pub fn of_kind(kind: &str, sentence: &Sentence, words: Range<usize>) -> Option<S
 }
 
 /// The day or the period that a whole text names.
-pub fn moment(text: &str, now: &Zoned) -> Option<Moment> {
+pub fn moment(text: &str, now: &ZonedDateTime) -> Option<Moment> {
     let mut found = moment::with_named_days(text, moment::moments(text, now), now);
     found.pop().filter(|moment| moment.span.len() == text.len())
 }

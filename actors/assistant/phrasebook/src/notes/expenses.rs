@@ -1,6 +1,6 @@
 //! Expenses: the form of a tool that records them, or else a new row in the columns and formats of a file.
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use jiff::civil::Date;
 use serde_json::Value;
 use troupe_protocol::text::{escape_markdown, spreadsheet_text};
@@ -18,13 +18,13 @@ const ROWS_MAX: usize = 200;
 const DATES: &str = "%F|%Y/%m/%d|%d.%m.%Y|%-d.%-m.%Y|%d/%m/%Y|%-d/%-m/%Y|%m/%d/%Y|%-m/%-d/%Y|%-d %B %Y";
 
 /// The value of the first word of a name or a cell that is in a list.
-fn meaning(list: &str, text: &str, now: &Zoned) -> Option<&'static str> {
+fn meaning(list: &str, text: &str, now: &ZonedDateTime) -> Option<&'static str> {
     let words = Sentence::exact(&format!("{} {text}", analysis::spaced(text)), now);
     (0..words.words.len()).find_map(|at| Some(FORMS.entry(list, &words, at)?.0))
 }
 
 /// The day of an expense; nothing if the message says more than an expense.
-fn day(found: &Found<'_>, now: &Zoned) -> Option<Date> {
+fn day(found: &Found<'_>, now: &ZonedDateTime) -> Option<Date> {
     let is_paid = !found.value("amount")?.starts_with('-');
     if !is_paid {
         return None;
@@ -90,7 +90,7 @@ fn form(ask: &Ask<'_>, found: &Found<'_>, day: Date) -> Option<Outcome> {
     Some(Outcome::form(text, tool, arguments, "an expense"))
 }
 
-fn row(found: &Found<'_>, day: Date, text: &str, now: &Zoned) -> Option<String> {
+fn row(found: &Found<'_>, day: Date, text: &str, now: &ZonedDateTime) -> Option<String> {
     let head = text.lines().next()?;
     let thing = found.text("thing")?;
     let count = |mark: &u8| head.matches(char::from(*mark)).count();
@@ -134,7 +134,7 @@ fn row(found: &Found<'_>, day: Date, text: &str, now: &Zoned) -> Option<String> 
 }
 
 /// The category that a thing names, or that holds things of its kind, or else a new one.
-fn category<'c>(thing: &'c str, known: &[&'c str], now: &Zoned) -> &'c str {
+fn category<'c>(thing: &'c str, known: &[&'c str], now: &ZonedDateTime) -> &'c str {
     let within = |text: &str| known.iter().copied().find(|name| has_all(text, name));
     let of_kind = meaning("kind", thing, now).and_then(within);
     within(thing).or(of_kind).unwrap_or(thing)

@@ -146,7 +146,7 @@ pub fn listed(heading: &str, lines: &[String]) -> String {
 }
 
 /// A text that is read on other days: the days that match a rule get their dates.
-pub fn dated(text: &str, rule: &str, now: &jiff::Zoned) -> String {
+pub fn dated(text: &str, rule: &str, now: &jiff::ZonedDateTime) -> String {
     let mut dated = text.to_owned();
     for day in moment::moments(text, now).iter().rev() {
         if day.period.is_none() && FORMS.is(rule, &Sentence::exact(&text[day.span.clone()], now)) {

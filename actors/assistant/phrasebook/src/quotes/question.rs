@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use troupe_documents::naming::NamedFiles;
 use troupe_documents::quoting;
 use troupe_documents::quoting::QuestionTerm;
@@ -92,7 +92,7 @@ impl Question {
 /// The words of a stored text, which has no "today".
 pub fn words(text: &str) -> Sentence {
     let end = text.floor_char_boundary(READ_BYTES_MAX);
-    Sentence::exact(&text[..end], &Zoned::default())
+    Sentence::exact(&text[..end], &ZonedDateTime::default())
 }
 
 /// Whether a rule matches anywhere in a text.

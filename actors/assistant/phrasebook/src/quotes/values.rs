@@ -1,7 +1,7 @@
 //! The dates, amounts and other values in a statement.
 
 use jiff::civil::Date;
-use jiff::{ToSpan, Zoned};
+use jiff::{ToSpan, ZonedDateTime};
 use troupe_documents::quoting::{QuestionTerm, SURE_MIN, Statement, StatementShape, Stems};
 use troupe_words::analysis;
 
@@ -15,7 +15,7 @@ const COUNTED_WORDS_MAX: usize = 3;
 
 /// The days that a text names in digits. "Tomorrow" in a note is not tomorrow.
 fn days(text: &str) -> Vec<Moment> {
-    let mut found = moment::moments(text, &Zoned::default());
+    let mut found = moment::moments(text, &ZonedDateTime::default());
     let is_fixed = |day: &str| day.contains(char::is_numeric) && !contains("span", day);
     found.retain(|day| day.period.is_none() && is_fixed(&text[day.span.clone()]));
     found

@@ -94,7 +94,7 @@ impl Time {
 /// The time on the clocks of a zone. Some servers give it with the offset there, some in UTC, some without any.
 fn local(written: &str, zone: &str) -> Option<DateTime> {
     match (written.parse::<Timestamp>(), TimeZone::get(zone)) {
-        (Ok(moment), Ok(zone)) => Some(moment.to_zoned(zone).datetime()),
+        (Ok(moment), Ok(zone)) => Some(moment.to_zoned_datetime(zone).datetime()),
         _ => written.get(..19)?.parse().ok(),
     }
 }

@@ -16,7 +16,7 @@
 
 use std::sync::Arc;
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use troupe_router::selection;
 use troupe_router::selection::RankedTool;
 use troupe_tools::{SERVER_NAME, ToolDocument, effect};
@@ -245,7 +245,7 @@ pub fn called<Error>(
     knows: &dyn Fn(&str) -> bool,
     rank: impl FnOnce(&str) -> Result<Vec<RankedTool>, Error>,
 ) -> Result<Option<Arc<ToolDocument>>, Error> {
-    let sentence = Sentence::read(message, &Zoned::now());
+    let sentence = Sentence::read(message, &ZonedDateTime::now());
     let Some(question) = Question::read(&sentence) else {
         return Ok(None);
     };

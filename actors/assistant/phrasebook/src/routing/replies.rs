@@ -1,6 +1,6 @@
 //! Replies in words to what Troupe has asked: yes and no, which of the forms, and missing arguments.
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use serde_json::Value;
 use troupe_protocol::conversation::{ToolOffer, Turn};
 use troupe_protocol::routing::Decision;
@@ -17,7 +17,7 @@ const SHORT_WORDS_MAX: usize = 4;
 
 /// Whether a message approves or denies; nothing if it is about something else, or says both.
 pub fn consent(message: &str) -> Option<bool> {
-    let sentence = Sentence::exact(message, &Zoned::default());
+    let sentence = Sentence::exact(message, &ZonedDateTime::default());
     let mut said = None;
     let mut at = 0;
     while at < sentence.words.len() {

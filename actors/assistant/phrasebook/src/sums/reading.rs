@@ -14,7 +14,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::LazyLock;
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use serde::{Deserialize, Serialize};
 use troupe_words::nouns::singular;
 
@@ -79,7 +79,7 @@ pub type Terms = BTreeMap<String, Term>;
 
 impl Term {
     /// A number, perhaps with a unit behind a space.
-    pub fn of_amount(amount: &str, now: &Zoned) -> Option<Self> {
+    pub fn of_amount(amount: &str, now: &ZonedDateTime) -> Option<Self> {
         let (number, unit) = amount.split_once(' ').unzip();
         let text = values::number(number.unwrap_or(amount))?;
         let known = |unit| listed("unit", unit, now).or_else(|| listed("currency", unit, now));
@@ -97,14 +97,14 @@ impl Term {
 }
 
 pub struct Reader<'a> {
-    now: &'a Zoned,
+    now: &'a ZonedDateTime,
     /// What the last answer has left.
     known: &'a Terms,
     amounts: HashMap<String, Option<Term>>,
 }
 
 impl<'a> Reader<'a> {
-    pub fn new(now: &'a Zoned, known: &'a Terms) -> Self {
+    pub fn new(now: &'a ZonedDateTime, known: &'a Terms) -> Self {
         Self {
             now,
             known,
@@ -208,7 +208,7 @@ fn joined(part: Term, whole: &mut Term, is_alone: bool) -> Option<String> {
     })
 }
 
-fn changes_nothing(text: &str, now: &Zoned) -> bool {
+fn changes_nothing(text: &str, now: &ZonedDateTime) -> bool {
     let sentence = Sentence::exact(text, now);
     let is_plain = |at: usize| {
         let word = &sentence.words[at].lower;
@@ -218,7 +218,7 @@ fn changes_nothing(text: &str, now: &Zoned) -> bool {
     sentence.words.len() <= THING_WORDS_MAX && (0..sentence.words.len()).all(is_plain)
 }
 
-fn times(found: &Found<'_, Recipe>, now: &Zoned) -> Option<String> {
+fn times(found: &Found<'_, Recipe>, now: &ZonedDateTime) -> Option<String> {
     let number = found.value("n")?;
     let from = found.value("from")?;
     let per = found.value("per")?;
@@ -239,7 +239,7 @@ fn times(found: &Found<'_, Recipe>, now: &Zoned) -> Option<String> {
 }
 
 /// A length of time in another unit, where people count with round numbers.
-pub fn in_periods(number: &str, from: &str, to: &str, now: &Zoned) -> Option<String> {
+pub fn in_periods(number: &str, from: &str, to: &str, now: &ZonedDateTime) -> Option<String> {
     let factor = |larger, smaller| listed("periods", &format!("{larger} {smaller}"), now);
     let more = factor(from, to).map(|factor| format!("{number} × {factor}"));
     more.or_else(|| Some(format!("{number} ÷ {}", factor(to, from)?)))
@@ -257,7 +257,7 @@ pub fn with_unit(number: &str, unit: &str) -> String {
 }
 
 /// The value of a whole text in a list.
-pub fn listed(list: &str, text: &str, now: &Zoned) -> Option<&'static str> {
+pub fn listed(list: &str, text: &str, now: &ZonedDateTime) -> Option<&'static str> {
     let sentence = Sentence::exact(&spaced(text), now);
     let (value, end) = FORMS.entry(list, &sentence, 0)?;
     (end == sentence.words.len()).then_some(value)

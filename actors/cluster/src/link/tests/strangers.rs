@@ -144,7 +144,7 @@ fn trusting_client(protocol: PortProtocol) -> std::sync::Arc<rustls::ClientConfi
             vec![rustls::SignatureScheme::ECDSA_NISTP256_SHA256]
         }
     }
-    let provider = std::sync::Arc::new(rustls::crypto::ring::default_provider());
+    let provider = std::sync::Arc::new(rustls::crypto::aws_lc_rs::default_provider());
     let mut configuration = rustls::ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])
         .unwrap()

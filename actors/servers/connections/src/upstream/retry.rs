@@ -80,7 +80,7 @@ impl RetryBudget {
     pub fn take(&self) -> bool {
         let less = |saved: u32| saved.checked_sub(CALLS_PER_RETRY);
         self.saved
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, less)
+            .try_update(Ordering::Relaxed, Ordering::Relaxed, less)
             .is_ok()
     }
 }

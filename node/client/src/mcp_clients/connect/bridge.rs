@@ -1,7 +1,6 @@
 //! Converts lines to requests, and responses to lines.
 
 use std::{
-    convert::Infallible,
     io::{self, Write as _},
     sync::{
         Arc,
@@ -183,7 +182,7 @@ impl Bridge {
     }
 
     /// Keeps telling the nodes that the window is open.
-    pub async fn send_heartbeats(&self) -> Infallible {
+    pub async fn send_heartbeats(&self) -> ! {
         let line = ClientLine::modern_notification(method::NOTIFICATION_WINDOW_OPEN);
         let send = async || self.report(|way| self.post_request(&line, way)).await;
         self.window.send_heartbeats(send).await

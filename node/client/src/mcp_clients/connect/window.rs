@@ -3,7 +3,7 @@
 //! All windows of a client have the same key, and modern ones have no session, so only the name tells
 //! them apart. Heartbeats distinguish an idle window from one that has vanished without reporting its end.
 
-use std::{convert::Infallible, time::Duration};
+use std::time::Duration;
 
 use http::{HeaderMap, StatusCode};
 use reqwest::Response;
@@ -53,7 +53,7 @@ impl ClientWindow {
     }
 
     /// Calls `send` whenever a heartbeat is due. `send` returns `None` if no node answers.
-    pub async fn send_heartbeats(&self, send: impl AsyncFn() -> Option<Response>) -> Infallible {
+    pub async fn send_heartbeats(&self, send: impl AsyncFn() -> Option<Response>) -> ! {
         let mut is_active = self.is_active.subscribe();
         let mut interval = INTERVAL_DEFAULT;
         loop {

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use rustls::{
     Error, InconsistentKeys,
     client::verify_server_name,
-    crypto::ring,
+    crypto::aws_lc_rs,
     pki_types::{CertificateDer, PrivateKeyDer, ServerName, pem::PemObject},
     server::ParsedCertificate,
     sign::CertifiedKey,
@@ -55,7 +55,7 @@ impl Certificate {
         let first = chain.first().ok_or(CertificateError::NoCertificate)?;
         let (names, valid_from, expires_at) = describe(first)?;
         let key = PrivateKeyDer::from_pem_slice(key).map_err(|_| CertificateError::NoKey)?;
-        let key = CertifiedKey::from_der(chain, key, &ring::default_provider());
+        let key = CertifiedKey::from_der(chain, key, &aws_lc_rs::default_provider());
         let key = key.map_err(|error| match error {
             Error::InconsistentKeys(InconsistentKeys::KeyMismatch) => CertificateError::KeyMismatch,
             error => CertificateError::Unusable(error.to_string()),
@@ -86,7 +86,10 @@ impl Certificate {
 pub fn challenge_key(certificate: &[u8], key: &[u8]) -> Option<Arc<CertifiedKey>> {
     let certificate = CertificateDer::from_pem_slice(certificate).ok()?;
     let key = PrivateKeyDer::from_pem_slice(key).ok()?;
-    let key = ring::default_provider().key_provider.load_private_key(key).ok()?;
+    let key = aws_lc_rs::default_provider()
+        .key_provider
+        .load_private_key(key)
+        .ok()?;
     Some(Arc::new(CertifiedKey::new(vec![certificate], key)))
 }
 

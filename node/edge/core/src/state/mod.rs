@@ -267,7 +267,7 @@ impl EdgeState {
         let enter = |taken| (taken < places_max).then_some(taken + 1);
         let entered = self
             .live_clients
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, enter);
+            .try_update(Ordering::Relaxed, Ordering::Relaxed, enter);
         entered
             .is_ok()
             .then(|| LiveClient(Arc::clone(&self.live_clients)))

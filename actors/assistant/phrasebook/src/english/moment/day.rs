@@ -3,7 +3,7 @@
 use std::sync::LazyLock;
 
 use jiff::civil::{Date, Weekday};
-use jiff::{Span, ToSpan, Zoned};
+use jiff::{Span, ToSpan, ZonedDateTime};
 use regex::{Captures, Regex};
 
 use super::{Moment, Open, number, number_word, overlap};
@@ -50,8 +50,8 @@ static MONTH: LazyLock<Regex> = LazyLock::new(|| {
 });
 
 /// All dates by themselves, in order.
-pub(super) fn moments(question: &str, now: &Zoned) -> Vec<Moment> {
-    type Read = fn(&Captures<'_>, &Zoned) -> Option<Moment>;
+pub(super) fn moments(question: &str, now: &ZonedDateTime) -> Vec<Moment> {
+    type Read = fn(&Captures<'_>, &ZonedDateTime) -> Option<Moment>;
     let readers: [(&Regex, Read); 10] = [
         (&ISO, iso),
         (&DOTTED, |c, now| {
@@ -90,7 +90,7 @@ pub(super) fn moments(question: &str, now: &Zoned) -> Vec<Moment> {
     found
 }
 
-fn iso(captures: &Captures<'_>, now: &Zoned) -> Option<Moment> {
+fn iso(captures: &Captures<'_>, now: &ZonedDateTime) -> Option<Moment> {
     let date: Date = captures[1].parse().ok()?;
     let Some(time) = captures.get(2) else {
         return Moment::day(date, Open::Nothing, now);
@@ -99,14 +99,19 @@ fn iso(captures: &Captures<'_>, now: &Zoned) -> Option<Moment> {
         let seconds = if time.as_str().len() == 5 { ":00" } else { "" };
         let text = format!("{date}T{}{seconds}{}", time.as_str(), offset.as_str());
         let timestamp: jiff::Timestamp = text.parse().ok()?;
-        return Some(Moment::exact(timestamp.to_zoned(now.time_zone().clone())));
+        return Some(Moment::exact(
+            timestamp.to_zoned_datetime(now.time_zone().clone()),
+        ));
     }
     let time: jiff::civil::Time = time.as_str().parse().ok()?;
-    let at = date.to_datetime(time).to_zoned(now.time_zone().clone()).ok()?;
+    let at = date
+        .to_datetime(time)
+        .to_zoned_datetime(now.time_zone().clone())
+        .ok()?;
     Some(Moment::exact(at))
 }
 
-fn day_word(captures: &Captures<'_>, now: &Zoned) -> Option<Moment> {
+fn day_word(captures: &Captures<'_>, now: &ZonedDateTime) -> Option<Moment> {
     let days = match captures[1].to_lowercase().as_str() {
         "tomorrow" => 1,
         "yesterday" => -1,
@@ -116,7 +121,7 @@ fn day_word(captures: &Captures<'_>, now: &Zoned) -> Option<Moment> {
 }
 
 /// The next such day, or the last one.
-fn weekday(captures: &Captures<'_>, now: &Zoned) -> Option<Moment> {
+fn weekday(captures: &Captures<'_>, now: &ZonedDateTime) -> Option<Moment> {
     let weekday = match captures[2].to_lowercase().as_str() {
         "monday" => Weekday::Monday,
         "tuesday" => Weekday::Tuesday,
@@ -137,7 +142,7 @@ fn weekday(captures: &Captures<'_>, now: &Zoned) -> Option<Moment> {
 }
 
 /// "next week", "the last 3 days", "this month"
-fn adjacent(captures: &Captures<'_>, now: &Zoned) -> Option<Moment> {
+fn adjacent(captures: &Captures<'_>, now: &ZonedDateTime) -> Option<Moment> {
     let which = captures[1].to_lowercase();
     let unit = captures[3].to_lowercase();
     let is_several = captures.get(2).is_some();
@@ -183,7 +188,7 @@ fn adjacent(captures: &Captures<'_>, now: &Zoned) -> Option<Moment> {
     Some(moment.within(first, last))
 }
 
-fn shifted(now: &Zoned, amount: i64, unit: &str) -> Option<Moment> {
+fn shifted(now: &ZonedDateTime, amount: i64, unit: &str) -> Option<Moment> {
     let unit = unit.to_lowercase();
     let span = match unit.as_str() {
         "minute" => Span::new().try_minutes(amount),
@@ -201,14 +206,14 @@ fn shifted(now: &Zoned, amount: i64, unit: &str) -> Option<Moment> {
     }
 }
 
-fn month_day(now: &Zoned, month: &str, day: i8, year: Option<i16>) -> Option<Moment> {
+fn month_day(now: &ZonedDateTime, month: &str, day: i8, year: Option<i16>) -> Option<Moment> {
     let date = Date::new(year.unwrap_or(now.year()), month_number(month)?, day).ok()?;
     let open = if year.is_some() { Open::Nothing } else { Open::Year };
     Moment::day(date, open, now)
 }
 
 /// The coming month of this name, or the one in hand.
-fn month(captures: &Captures<'_>, now: &Zoned) -> Option<Moment> {
+fn month(captures: &Captures<'_>, now: &ZonedDateTime) -> Option<Moment> {
     let month = month_number(&captures[1])?;
     let year = number(captures, 2).unwrap_or(now.year() + i16::from(month < now.month()));
     let first = Date::new(year, month, 1).ok()?;

@@ -14,7 +14,7 @@ mod range;
 use std::ops::Range;
 use std::str::FromStr;
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use jiff::civil::Date;
 use regex::Captures;
 
@@ -25,7 +25,7 @@ pub use named::with_named_days;
 #[derive(Debug, Clone, PartialEq)]
 pub struct Moment {
     pub span: Range<usize>,
-    pub at: Zoned,
+    pub at: ZonedDateTime,
     /// Whether it is exact to the minute rather than a day.
     pub has_time: bool,
     /// The first and the last day, where the question names more than one: "next week".
@@ -46,7 +46,7 @@ enum Open {
 }
 
 impl Moment {
-    fn exact(at: Zoned) -> Self {
+    fn exact(at: ZonedDateTime) -> Self {
         Self {
             span: 0..0,
             at,
@@ -57,7 +57,7 @@ impl Moment {
         }
     }
 
-    fn day(date: Date, open: Open, now: &Zoned) -> Option<Self> {
+    fn day(date: Date, open: Open, now: &ZonedDateTime) -> Option<Self> {
         Some(Self {
             has_time: false,
             open,
@@ -112,13 +112,13 @@ impl Moment {
 }
 
 /// The dates and moments in a question, in order, relative to `now`.
-pub fn moments(question: &str, now: &Zoned) -> Vec<Moment> {
+pub fn moments(question: &str, now: &ZonedDateTime) -> Vec<Moment> {
     let found = day::moments(question, now);
     range::settled(question, found, now)
 }
 
-fn at_midnight(date: Date, now: &Zoned) -> Option<Zoned> {
-    date.to_zoned(now.time_zone().clone()).ok()
+fn at_midnight(date: Date, now: &ZonedDateTime) -> Option<ZonedDateTime> {
+    date.to_zoned_datetime(now.time_zone().clone()).ok()
 }
 
 fn number<N: FromStr>(captures: &Captures<'_>, group: usize) -> Option<N> {

@@ -1,6 +1,6 @@
 //! Days that a question calls by a name: "on Christmas Eve at 10", "until Easter 2028".
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 
 use super::{Moment, Open, overlap};
 use crate::english::phrases::{self, Word};
@@ -18,7 +18,7 @@ const AFTER: [&str; 23] = [
 ];
 
 /// These dates with the days that the question names.
-pub fn with_named_days(question: &str, mut found: Vec<Moment>, now: &Zoned) -> Vec<Moment> {
+pub fn with_named_days(question: &str, mut found: Vec<Moment>, now: &ZonedDateTime) -> Vec<Moment> {
     let today = now.date();
     let looks_back = tense::looks_back(question);
     let words = phrases::words(question);

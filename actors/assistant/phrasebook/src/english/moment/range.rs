@@ -4,7 +4,7 @@
 use std::sync::LazyLock;
 
 use jiff::civil::Date;
-use jiff::{ToSpan, Zoned};
+use jiff::{ToSpan, ZonedDateTime};
 use regex::Regex;
 
 use super::day::month_number;
@@ -33,7 +33,7 @@ static PAST: LazyLock<Regex> = LazyLock::new(|| {
     constant(r"(?i)\b(?:since|ago|did|was|were|had|happened|changed|sent|received|last|previous)\b")
 });
 
-pub(super) fn settled(question: &str, found: Vec<Moment>, now: &Zoned) -> Vec<Moment> {
+pub(super) fn settled(question: &str, found: Vec<Moment>, now: &ZonedDateTime) -> Vec<Moment> {
     let mut moments = with_days_alone(question, found, now);
     let today = now.date();
     let looks_back = PAST.is_match(question);
@@ -66,7 +66,7 @@ pub(super) fn settled(question: &str, found: Vec<Moment>, now: &Zoned) -> Vec<Mo
 }
 
 /// Where one of the two is certain, the other is the nearest before or after it.
-fn put_in_order(first: &mut Moment, second: &mut Moment, is_end_certain: bool, now: &Zoned) {
+fn put_in_order(first: &mut Moment, second: &mut Moment, is_end_certain: bool, now: &ZonedDateTime) {
     let begin = first.at.date();
     let end = second.at.date();
     match (first.open, second.open) {
@@ -93,7 +93,7 @@ fn put_in_order(first: &mut Moment, second: &mut Moment, is_end_certain: bool, n
     }
 }
 
-fn set_year(moment: &mut Moment, year: i16, now: &Zoned) {
+fn set_year(moment: &mut Moment, year: i16, now: &ZonedDateTime) {
     let date = moment.at.date();
     let date = Date::new(year, date.month(), date.day()).ok();
     // The 29th of February has no other year near by.
@@ -103,7 +103,7 @@ fn set_year(moment: &mut Moment, year: i16, now: &Zoned) {
 }
 
 /// With the days that share the month of another: "1 to 5 March".
-fn with_days_alone(question: &str, found: Vec<Moment>, now: &Zoned) -> Vec<Moment> {
+fn with_days_alone(question: &str, found: Vec<Moment>, now: &ZonedDateTime) -> Vec<Moment> {
     let mut moments: Vec<Moment> = Vec::with_capacity(found.len() + 1);
     let begins: Vec<usize> = found.iter().map(|moment| moment.span.start).collect();
     for (place, mut moment) in found.into_iter().enumerate() {
@@ -159,7 +159,7 @@ fn with_days_alone(question: &str, found: Vec<Moment>, now: &Zoned) -> Vec<Momen
 }
 
 /// Another day of the same month.
-fn with_day(moment: &Moment, day: &str, now: &Zoned) -> Option<Moment> {
+fn with_day(moment: &Moment, day: &str, now: &ZonedDateTime) -> Option<Moment> {
     let date = moment.at.date();
     let date = Date::new(date.year(), date.month(), day.parse().ok()?).ok()?;
     Moment::day(date, moment.open, now)

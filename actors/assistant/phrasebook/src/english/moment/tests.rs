@@ -3,7 +3,7 @@
 use super::*;
 
 /// A Sunday.
-fn now() -> Zoned {
+fn now() -> ZonedDateTime {
     "2026-11-22T12:30:00+00:00[UTC]".parse().unwrap()
 }
 

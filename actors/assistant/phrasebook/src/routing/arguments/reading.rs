@@ -82,7 +82,7 @@ impl Reading {
             .find_map(|value| value.as_str()?.parse::<Timestamp>().ok());
         sheet.times(
             started
-                .map(|at| at.to_zoned(question.sentence.now.time_zone().clone()))
+                .map(|at| at.to_zoned_datetime(question.sentence.now.time_zone().clone()))
                 .as_ref(),
         );
         let further = sheet.pair().into_iter();

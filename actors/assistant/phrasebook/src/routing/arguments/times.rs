@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use jiff::civil::{Date, Time};
-use jiff::{SignedDuration, Zoned};
+use jiff::{SignedDuration, ZonedDateTime};
 
 use super::question::{Kind, Mention};
 use super::sheet::Sheet;
@@ -15,7 +15,7 @@ const END_OF_DAY: Time = Time::constant(23, 59, 59, 0);
 
 impl Sheet<'_> {
     /// `started` is the start that an earlier message has given: "until 11" is on its day.
-    pub fn times(&mut self, started: Option<&Zoned>) -> Option<()> {
+    pub fn times(&mut self, started: Option<&ZonedDateTime>) -> Option<()> {
         let question = self.question;
         let mut days = Vec::new();
         let mut clocks = Vec::new();
@@ -129,9 +129,9 @@ impl Sheet<'_> {
         self.slots[slot].role == Role::Date || day.has_time || !self.profile.acts
     }
 
-    fn at(&self, date: Date, time: Time) -> Option<Zoned> {
+    fn at(&self, date: Date, time: Time) -> Option<ZonedDateTime> {
         date.to_datetime(time)
-            .to_zoned(self.question.sentence.now.time_zone().clone())
+            .to_zoned_datetime(self.question.sentence.now.time_zone().clone())
             .ok()
     }
 

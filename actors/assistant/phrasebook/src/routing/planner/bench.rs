@@ -9,7 +9,7 @@
 
 use std::time::{Duration, Instant};
 
-use jiff::{Timestamp, Zoned, tz::TimeZone};
+use jiff::{Timestamp, ZonedDateTime, tz::TimeZone};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -117,7 +117,7 @@ pub enum Outcome {
 
 /// Puts every question to the planner, each with so much time.
 pub async fn run(lines: &[ToolLine], planner: &dyn Planner, within: Duration) -> ArgumentsReport {
-    let now = Zoned::new(NOW, TimeZone::UTC);
+    let now = ZonedDateTime::new(NOW, TimeZone::UTC);
     let context = PlanContext::default();
     let mut times = Vec::new();
     let mut outcomes = Vec::new();

@@ -24,7 +24,7 @@ pub struct PlanRequest<'a> {
     /// What else is known.
     pub context: &'a PlanContext,
     /// The current time in the caller's time zone.
-    pub now: &'a jiff::Zoned,
+    pub now: &'a jiff::ZonedDateTime,
     /// How long it may take.
     pub within: Duration,
 }

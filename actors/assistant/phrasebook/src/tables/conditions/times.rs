@@ -173,7 +173,7 @@ impl Time {
     }
 
     /// The time that is all that a text says.
-    pub fn of(text: &str, now: &jiff::Zoned) -> Option<Self> {
+    pub fn of(text: &str, now: &jiff::ZonedDateTime) -> Option<Self> {
         let sentence = Sentence::exact(text, now);
         Self::read(&sentence, 0)
             .filter(|(_, end)| *end == sentence.words.len())

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use serde::Deserialize;
 use troupe_words::analysis;
 
@@ -39,7 +39,7 @@ pub struct Recipe {
 }
 
 /// Whether a rule covers a text, as written or in the singular.
-pub fn is(rule: &str, text: &str, now: &Zoned) -> bool {
+pub fn is(rule: &str, text: &str, now: &ZonedDateTime) -> bool {
     let forms = [text.to_owned(), names::keys(text).join(" ")];
     (forms.iter()).any(|text| FORMS.is(rule, &Sentence::exact(text, now)))
 }
@@ -63,7 +63,7 @@ pub fn cell(column: &Column) -> String {
 }
 
 /// The columns that have the type and one of the names of a role.
-pub fn columns(role: &str, table: &Table<'_>, now: &Zoned) -> Vec<usize> {
+pub fn columns(role: &str, table: &Table<'_>, now: &ZonedDateTime) -> Vec<usize> {
     let fits = |column: &Column| match role.split('_').next() {
         Some("date") => column.kind == Kind::Date || column.filled == 0,
         Some("number") => column.kind == Kind::Number && !column.is_mixed,

@@ -1,7 +1,6 @@
 //! Questions of a legacy server after the first caller of a long call has left: the runner holds them, and a caller that has joined the
 //! call puts them to its client.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use futures::{StreamExt, stream};
@@ -20,7 +19,7 @@ const HELD_MAX: usize = 16;
 const HELD_FOR_MAX: Duration = Duration::from_secs(10 * 60);
 
 /// The runner's side. Dropping the future fails the open questions.
-pub(super) async fn hold(run: &CallClaim, questions: Option<mpsc::Receiver<ServerQuestion>>) -> Infallible {
+pub(super) async fn hold(run: &CallClaim, questions: Option<mpsc::Receiver<ServerQuestion>>) -> ! {
     if let Some(mut questions) = questions {
         stream::poll_fn(move |context| questions.poll_recv(context))
             .for_each_concurrent(HELD_MAX, |question| hold_one(run, question))
@@ -52,9 +51,9 @@ pub(super) async fn put_to_client(
     results: &ResultsHandle,
     id: LongCallId,
     client: Option<&QuestionsTo>,
-) -> Infallible {
+) -> ! {
     let Some(client) = client else {
-        return std::future::pending().await;
+        std::future::pending().await
     };
     let mut asked = Vec::new();
     loop {

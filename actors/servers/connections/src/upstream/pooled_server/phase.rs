@@ -51,7 +51,7 @@ impl AtomicPhase {
     pub fn apply(&self, event: PhaseEvent) {
         let next = |phase| Some(ServingPhase::from_repr(phase)?.after(event) as u8);
         // It cannot fail, because only phases are stored.
-        let _ = self.0.fetch_update(Ordering::AcqRel, Ordering::Acquire, next);
+        let _ = self.0.try_update(Ordering::AcqRel, Ordering::Acquire, next);
     }
 
     fn get(&self) -> ServingPhase {

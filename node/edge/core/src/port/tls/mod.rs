@@ -13,7 +13,7 @@ pub mod plain_http;
 
 use std::sync::Arc;
 
-use rustls::{ServerConfig, crypto::ring};
+use rustls::{ServerConfig, crypto::aws_lc_rs};
 use tokio_rustls::TlsAcceptor;
 
 use crate::certificates::{ACME_CHALLENGE, CertificateStore};
@@ -33,7 +33,7 @@ pub struct OverTls;
 /// # Errors
 /// When no protocol version is available.
 pub fn acceptor(certificates: &CertificateStore) -> Result<TlsAcceptor, rustls::Error> {
-    let mut config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+    let mut config = ServerConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()))
         .with_safe_default_protocol_versions()?
         .with_no_client_auth()
         .with_cert_resolver(Arc::new(certificates.clone()));

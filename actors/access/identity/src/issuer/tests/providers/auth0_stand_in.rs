@@ -78,7 +78,12 @@ async fn wrong_settings_are_named() {
     let mut header = Header::new(Algorithm::HS256);
     header.kid = Some("one".to_owned());
     let claims = json!({ "iss": server.issuer(), "aud": CLIENT });
-    let shared = encode(&header, &claims, &EncodingKey::from_secret(SECRET.as_bytes())).unwrap();
+    let shared = encode(
+        &header,
+        &claims,
+        &EncodingKey::from_secret(SECRET.as_bytes()).unwrap(),
+    )
+    .unwrap();
     let refused = known_to(self::settings(&server))
         .await
         .authenticate(&shared, "/mcp")

@@ -131,7 +131,7 @@ impl HttpLinkState {
                 outgoing.trace.map(|parent| parent.to_string().into()),
             ),
         ];
-        let mut headers = SmallVec::<[Header<'_>; 6]>::new();
+        let mut headers = SmallVec::<Header<'_>, 6>::new();
         headers.push(("content-type", b"application/json"));
         headers.push(("accept", b"application/json, text/event-stream"));
         if let Some(session) = session {
