@@ -101,7 +101,7 @@ impl PlanInput<'_> {
                 to,
                 "each replica gets a node of its own".to_owned(),
             );
-        } else if rank(to) < rank(from) {
+        } else if rank(to) < rank(from) && self.memory_of(to) <= self.memory_of(from) {
             let reason = format!("the servers are spread more evenly with {}", self.name_of(to));
             self.begin_move(placement, from, to, reason);
         }
