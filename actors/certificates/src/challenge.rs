@@ -38,6 +38,6 @@ fn certificate_for(challenge: &ChallengeRecord) -> Result<(String, String), rcge
     let digest: [u8; 32] = Sha256::digest(&challenge.key_authorization).into();
     let mut certificate = CertificateParams::new(vec![challenge.host.clone()])?;
     certificate.custom_extensions = vec![CustomExtension::new_acme_identifier(&digest)];
-    let key = KeyPair::generate()?;
+    let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?;
     Ok((certificate.self_signed(&key)?.pem(), key.serialize_pem()))
 }

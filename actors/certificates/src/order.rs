@@ -200,7 +200,7 @@ impl AcmeAuthority {
         let hosts = self.settings.hosts.iter();
         let identifiers: Vec<Identifier> = hosts.map(|host| Identifier::Dns(host.clone())).collect();
         let order = account.new_order(&NewOrder::new(&identifiers)).await?;
-        let key = SecretString::from(KeyPair::generate()?.serialize_pem());
+        let key = SecretString::from(KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?.serialize_pem());
         let pending = PendingOrder {
             url: order.url().to_owned(),
             hosts: self.settings.hosts.clone(),

@@ -42,10 +42,10 @@ impl Site {
             host,
             port: listener.local_addr().unwrap().port(),
             certificate: NamedTempFile::new().unwrap(),
-            signing_key: KeyPair::generate().unwrap(),
+            signing_key: KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap(),
             connections: Arc::default(),
         };
-        let pair = KeyPair::generate().unwrap();
+        let pair = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap();
         let parameters = CertificateParams::new(vec![host.to_owned()]).unwrap();
         let certificate = parameters.self_signed(&pair).unwrap();
         std::fs::write(site.certificate.path(), certificate.pem()).unwrap();
@@ -162,7 +162,7 @@ async fn a_client_with_a_document_gets_tokens_only_with_its_signature() {
 
     assert_error(&client.exchange(&code, &[]).await, 401, "invalid_client");
     let endpoint = node.url("/oauth/token");
-    let other_key = KeyPair::generate().unwrap();
+    let other_key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap();
     for (key, audience, lifetime_s) in [
         (&other_key, endpoint.as_str(), 60),
         (&site.signing_key, "https://example.org/oauth/token", 60),

@@ -24,7 +24,7 @@ struct Signer {
 
 impl Signer {
     fn new(kid: &'static str) -> Self {
-        let key = rcgen::KeyPair::generate().unwrap();
+        let key = rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap();
         Self {
             kid,
             key: EncodingKey::from_ec_der(&key.serialize_der()),

@@ -47,7 +47,7 @@ fn ordered<'b, 'v>(mut operands: Vec<CowVal<'b, 'v>>) -> Result<CowVal<'b, 'v>, 
         .first()
         .and_then(|operand| operand.downcast_ref::<CelDouble>());
     let is_nan = number.is_some_and(|number| number.is_nan());
-    let operand = operands.pop().filter(|_| !is_nan);
+    let operand = if is_nan { None } else { operands.pop() };
     operand.ok_or_else(|| ExecutionError::function_error("comparison", "a value is not a number"))
 }
 

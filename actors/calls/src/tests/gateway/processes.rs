@@ -25,7 +25,7 @@ done
 
 #[tokio::test]
 async fn lists_hide_credentials_of_failing_servers() {
-    let script = r#"echo "cannot log in with $1" >&2; exit 3"#;
+    let script = r#"echo "no login with $1" >&2; exit 3"#;
     let bed = Bed::with(&[("refuses", "sh", &["-c", script, "sh", "ARGUMENT-1"])]).await;
     let items = [("tool", "x"), ("prompt", "x"), ("resource", "a://x")];
     let items = items.map(|(kind, name)| json!({ "kind": kind, "server": "refuses", "name": name }));
@@ -42,7 +42,7 @@ async fn lists_hide_credentials_of_failing_servers() {
                 let listed = bed.ask(endpoint.clone(), Era::Modern, &method, json!({})).await;
                 let listed = listed.result.to_string();
                 assert!(!listed.contains("ARGUMENT-1"), "{endpoint} {list}: {listed}");
-                if listed.contains("cannot log in with [hidden]") || !listed.contains("refuses") {
+                if listed.contains("no login with [hidden]") || !listed.contains("refuses") {
                     return;
                 }
             }

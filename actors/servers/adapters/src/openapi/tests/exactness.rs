@@ -103,7 +103,7 @@ async fn a_result_has_declared_and_usual_headers() {
     let paths = json!({ "/page": { "get": { "operationId": "page", "responses": responses } } });
     let server = stored(document(paths), &service, &[("query", "open-sesame")]).await;
     let result = call(&server, "page", json!({})).await.unwrap();
-    let headers = ["link: </v1/page?api%20key=open-sesame&page=2>", "x-cursor: c8"];
+    let headers = ["link: </v1/page?api%20key=open%2Dsesame&page=2>", "x-cursor: c8"];
     assert_eq!(result["content"][1]["text"], headers.join("\n"));
     assert_eq!(
         result["structuredContent"],

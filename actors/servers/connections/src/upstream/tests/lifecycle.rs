@@ -185,13 +185,13 @@ async fn the_state_hides_arguments_and_search_path_from_users() {
         cwd: None,
         env: BTreeMap::new(),
     };
-    let script = r#"echo "cannot log in with $1" >&2; exit 3"#;
+    let script = r#"echo "no login with $1" >&2; exit 3"#;
     bed.register("refuses", stdio("sh", &["-c", script, "sh", "ARGUMENT-1"]));
     bed.register("missing", stdio("/private-folder/program", &[]));
     bed.register("unknown", stdio("no-such-program", &[]));
     let search_path = std::env::var("PATH").unwrap();
     for (server, private, said) in [
-        ("refuses", "ARGUMENT-1", "cannot log in with [hidden]"),
+        ("refuses", "ARGUMENT-1", "no login with [hidden]"),
         ("missing", "/private-folder", "\"program\""),
         ("unknown", search_path.as_str(), "was not found on PATH"),
     ] {
