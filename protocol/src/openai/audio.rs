@@ -65,6 +65,22 @@ pub struct Segment {
     pub end: f32,
     /// Transcribed text.
     pub text: String,
+    /// Not measured.
+    #[serde(flatten)]
+    pub statistics: DecoderStatistics,
+}
+
+/// Members that OpenAI's schema requires of a segment, and without which the AI SDK refuses a transcript. Troupe leaves them
+/// empty or zero.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct DecoderStatistics {
+    seek: u32,
+    tokens: Vec<u32>,
+    temperature: f32,
+    avg_logprob: f32,
+    compression_ratio: f32,
+    no_speech_prob: f32,
 }
 
 /// A request for speech. Other members (`instructions`, …) are ignored.

@@ -150,6 +150,7 @@ fn written(transcript: &Transcript, format: TranscriptFormat) -> Response {
                 start: part.seconds.start,
                 end: part.seconds.end,
                 text: part.text.clone(),
+                statistics: Default::default(),
             };
             Json(VerboseTranscription {
                 task: "transcribe".to_owned(),
