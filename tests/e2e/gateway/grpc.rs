@@ -244,7 +244,9 @@ async fn a_service_with_tls_is_registered_with_its_proto_file_and_metadata() {
     let metadata = &metadata["structuredContent"];
     assert_eq!(metadata["x-key"], "planted", "{metadata}");
     assert!(
-        metadata["seconds left"].as_f64().is_some_and(|left| left < 62.0),
+        metadata["seconds left"]
+            .as_f64()
+            .is_some_and(|left| (590.0..602.0).contains(&left)),
         "{metadata}"
     );
     let detail = node.api.get("/api/v1/servers/shop").await.ok().to_string();

@@ -260,12 +260,16 @@ async fn a_guard_of_a_virtual_server_covers_the_calls_through_it() {
 #[tokio::test]
 async fn logs_have_no_secrets() {
     let node = Node::start().await;
-    let script = "echo \"KeyError: $0$1\" >&2; exit 1";
+    let script = r#"echo "KeyError: $(printf %s "$@")" >&2; exit 1"#;
     let token = token();
-    let (start, end) = token.split_at(3);
-    node.cli(&["server", "add", "broken", "--", "sh", "-c", script, start, end])
-        .await
-        .failed();
+    // In pieces that are too short to count as the server's credentials.
+    let pieces = token
+        .as_bytes()
+        .chunks(5)
+        .map(|piece| str::from_utf8(piece).unwrap());
+    let mut add = vec!["server", "add", "broken", "--", "sh", "-c", script, "sh"];
+    add.extend(pieces);
+    node.cli(&add).await.failed();
     let log = eventually("the server's line", WITHIN, async || {
         node.api
             .post(
