@@ -141,7 +141,7 @@ impl Address {
 
     /// FNV-1a over the address as text.
     fn hash(&self) -> u64 {
-        let bytes = self.kind.as_str().bytes().chain([b'/']).chain(self.key.bytes());
+        let bytes = self.kind.as_str().bytes().chain(*b"/").chain(self.key.bytes());
         fnv(0xcbf2_9ce4_8422_2325, bytes)
     }
 }

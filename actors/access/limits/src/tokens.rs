@@ -70,7 +70,7 @@ impl LimitsHandle {
     ///
     /// # Errors
     /// The limit that refuses requests for the longest time.
-    pub async fn admit_request(&self, counts: ModelCounts, deadline: Deadline) -> Result<(), Problem> {
+    pub async fn admit_request(&self, counts: ModelCounts, deadline: Deadline) -> Result<(), Box<Problem>> {
         let deadline = deadline.earlier(Deadline::within(
             self.context.cluster.with_failover(ADMISSION_TIMEOUT),
         ));
@@ -86,7 +86,7 @@ impl LimitsHandle {
         match refusals.max_by_key(|reached| reached.retry_after_ms) {
             Some(reached) => {
                 let detail = format!("{reached}{}", retry_in(reached.retry_after_ms));
-                Err(Problem::new(Code::LimitReached, detail))
+                Err(Problem::new(Code::LimitReached, detail).into())
             }
             None => Ok(()),
         }

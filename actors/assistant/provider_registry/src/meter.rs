@@ -44,7 +44,11 @@ impl TokenMeter for LanguageModelHandle {
                 return Ok(());
             }
             let counts = self.counts(principal, model, self.is_free(model));
-            self.parts.limits.admit_request(counts, deadline).await
+            self.parts
+                .limits
+                .admit_request(counts, deadline)
+                .await
+                .map_err(|problem| *problem)
         })
     }
 

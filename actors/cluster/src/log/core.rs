@@ -408,6 +408,7 @@ async fn start(
 /// openraft lets a restarted leader resume its old term. If its disk is an older copy, that leader writes new entries at
 /// positions which other nodes have filled already, in the same term, so that the logs look alike. With other voters the
 /// node therefore starts in the next term, with a vote for no node, and an election decides.
+#[expect(clippy::result_large_err, reason = "the error is openraft's")]
 async fn vote_to_start_with(
     own: NodeId,
     entries: &mut LogEntries,

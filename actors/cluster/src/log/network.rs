@@ -138,6 +138,7 @@ impl Connection {
         wire::decode(&answer).map_err(AskError::Answer)
     }
 
+    #[expect(clippy::result_large_err, reason = "the error is openraft's")]
     async fn beat(
         &mut self,
         append: AppendRequest,
@@ -159,6 +160,7 @@ impl Connection {
         Ok(answer)
     }
 
+    #[expect(clippy::result_large_err, reason = "the error is openraft's")]
     async fn replicate(
         &mut self,
         append: AppendRequest,

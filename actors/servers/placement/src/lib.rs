@@ -212,7 +212,7 @@ impl PlacementHandle {
         let membership = self.0.cluster.membership();
         let registry = self.0.registry.view();
         let mut servers = Vec::new();
-        for (server, _) in membership.placements.iter() {
+        for server in membership.placements.keys() {
             let entry = registry
                 .entry(server)
                 .filter(|entry| entry.operation.sandbox.is_some());

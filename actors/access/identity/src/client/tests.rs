@@ -131,7 +131,13 @@ fn redirect_uris_that_a_page_must_not_open_are_refused() {
 
 #[test]
 fn an_assertion_is_from_the_client_for_troupe_and_expires_soon() {
-    let new_key = || EncodingKey::from_ec_der(&rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap().serialize_der());
+    let new_key = || {
+        EncodingKey::from_ec_der(
+            &rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)
+                .unwrap()
+                .serialize_der(),
+        )
+    };
     let key = new_key();
     let public = Jwk::from_encoding_key(&key, Algorithm::ES256).unwrap();
     let now = get_current_timestamp();

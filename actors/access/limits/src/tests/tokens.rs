@@ -14,7 +14,7 @@ impl Bed {
         limits.model_counts(&policy.caller(&principal), model, model == "free")
     }
 
-    async fn admit(&self, number: usize, model: &str) -> Result<(), Problem> {
+    async fn admit(&self, number: usize, model: &str) -> Result<(), Box<Problem>> {
         let counts = self.counts(number, model);
         let deadline = Deadline::within(HANGS_AFTER);
         self.nodes[number].0.admit_request(counts, deadline).await

@@ -223,13 +223,13 @@ impl CallGate {
         &self,
         context: &CallContext<'_>,
         deadline: Deadline,
-    ) -> Result<bool, Problem> {
+    ) -> Result<bool, Box<Problem>> {
         let Some(guards) = self.guards.get() else {
             return Ok(false);
         };
         match guards.check_request(context, deadline).await {
             Ok(checked) => Ok(checked.changed.is_some()),
-            Err(refusal) => Err(Problem::new(refusal.code, refusal.reason)),
+            Err(refusal) => Err(Problem::new(refusal.code, refusal.reason).into()),
         }
     }
 

@@ -247,7 +247,7 @@ pub(crate) async fn check_guards(
     call: &ToolCall,
     readable: &Value,
     tools: &TurnTools,
-) -> Result<(), Problem> {
+) -> Result<(), Box<Problem>> {
     let Some(upstreams) = tools.caller.upstreams() else {
         return Ok(());
     };
@@ -265,7 +265,8 @@ pub(crate) async fn check_guards(
         return Err(Problem::new(
             Code::GuardRefused,
             "a guard would change the arguments of a call that sends a file",
-        ));
+        )
+        .into());
     }
     Ok(())
 }

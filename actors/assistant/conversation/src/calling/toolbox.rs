@@ -138,7 +138,7 @@ impl TurnTools {
         self.policy.confirms_urls_of(tool) && self.received.lock().may_leave_by_url(tool, arguments)
     }
 
-    async fn call(&self, tool: &ToolDocument, arguments: Arguments) -> Result<ReadCall, Problem> {
+    async fn call(&self, tool: &ToolDocument, arguments: Arguments) -> Result<ReadCall, Box<Problem>> {
         let _permit = self.running.acquire().await;
         // The others wait for the first call, which a limit can refuse.
         let mut has_counted = self.has_counted.lock().await;
@@ -268,7 +268,7 @@ impl Toolbox for TurnTools {
                     return Err(Problem::new(Code::CallForbidden, detail));
                 }
             }
-            let read = self.call(tool, arguments).await;
+            let read = self.call(tool, arguments).await.map_err(|problem| *problem);
             let bytes = read.as_ref().map_or(0, |read| read.result.to_string().len());
             let mut reads = self.reads.lock();
             reads.bytes += bytes;

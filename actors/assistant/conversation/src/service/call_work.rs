@@ -182,7 +182,7 @@ impl CallWork {
             if let Some(readable) = resolved.readable {
                 references::check_guards(&self.call, &readable, &tools)
                     .await
-                    .map_err(not_made)?;
+                    .map_err(|problem| not_made(*problem))?;
             }
         }
         match arguments {

@@ -94,7 +94,7 @@ fn row(found: &Found<'_>, day: Date, text: &str, now: &ZonedDateTime) -> Option<
     let head = text.lines().next()?;
     let thing = found.text("thing")?;
     let count = |mark: &u8| head.matches(char::from(*mark)).count();
-    let delimiter = [b'\t', b';', b','].into_iter().max_by_key(count)?;
+    let delimiter = (*b"\t;,").into_iter().max_by_key(count)?;
     let mut reader = csv::ReaderBuilder::new();
     reader.flexible(true).delimiter(delimiter);
     let mut reader = reader.from_reader(text.as_bytes());

@@ -111,10 +111,7 @@ impl TableText {
             let items: Result<Vec<Value>, _> = lines.map(serde_json::from_str).collect();
             return Ok(items.ok().and_then(|items| Self::of_objects(&items)));
         }
-        if [b',', b'\t', b';']
-            .into_iter()
-            .any(|separator| is_csv(text, separator))
-        {
+        if b",\t;".iter().any(|&separator| is_csv(text, separator)) {
             return Self::of_csv(text.as_bytes().to_vec()).map(Some);
         }
         Ok(text.contains("\n|").then(|| {

@@ -94,7 +94,7 @@ fn installer() {
         return;
     };
     let runtime = tokio::runtime::Runtime::new().unwrap();
-    for index in 1_u64.. {
+    for index in 1..u64::MAX {
         let store = Store::open(Path::new(&folder)).unwrap();
         let log = store.raw_log("log").unwrap();
         runtime.block_on(async {

@@ -16,9 +16,9 @@ pub fn encode(samples: &[f32]) -> Vec<u8> {
 
 /// Samples of 16 bits each; half a sample at the end is left out.
 pub fn decode(bytes: &[u8]) -> Vec<f32> {
-    let samples = bytes.chunks_exact(SAMPLE_BYTES as usize);
-    let read = |pair: &[u8]| f32::from(i16::from_le_bytes([pair[0], pair[1]])) / 32_768.0;
-    samples.map(read).collect()
+    let (samples, _) = bytes.as_chunks();
+    let read = |sample: &[u8; SAMPLE_BYTES as usize]| f32::from(i16::from_le_bytes(*sample)) / 32_768.0;
+    samples.iter().map(read).collect()
 }
 
 /// A wav file of one channel. Without its length, for one that is sent while it comes about, it says the longest that

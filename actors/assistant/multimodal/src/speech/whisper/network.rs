@@ -94,9 +94,11 @@ pub fn decoder(network: &mut GraphBuilder<'_>, config: Config) -> Result<()> {
     let before = given(KeyValueCache::Before);
     let after: Vec<String> = config.cache(KeyValueCache::After).collect();
     let of_layers = heard
-        .chunks_exact(2)
-        .zip(before.chunks_exact(2))
-        .zip(after.chunks_exact(2));
+        .as_chunks::<2>()
+        .0
+        .iter()
+        .zip(before.as_chunks::<2>().0)
+        .zip(after.as_chunks::<2>().0);
     for (layer, ((heard, before), after)) in of_layers.enumerate() {
         let kept = KeyValueNames { heard, before, after };
         value = decoder_layer(network, &value, layer, heads, kept)?;
