@@ -44,12 +44,8 @@ async fn writes_are_visible_at_all_nodes_and_restarts_need_no_join_string() {
             .post("/api/v1/servers", &body)
             .await
             .ok();
-        for reader in 0..3 {
-            cluster.nodes[reader]
-                .api
-                .get(&format!("/api/v1/servers/{name}"))
-                .await
-                .ok();
+        for reader in &cluster.nodes {
+            reader.api.get(&format!("/api/v1/servers/{name}")).await.ok();
         }
     }
     // a key made at one node opens the others
@@ -62,8 +58,8 @@ async fn writes_are_visible_at_all_nodes_and_restarts_need_no_join_string() {
         .or(made["key"].as_str())
         .expect("a key")
         .to_owned();
-    for reader in 0..3 {
-        let api = cluster.nodes[reader].api.with_key(Some(&key));
+    for reader in &cluster.nodes {
+        let api = reader.api.with_key(Some(&key));
         api.get("/api/v1/tools").await.ok();
     }
 

@@ -73,9 +73,9 @@ async fn a_real_stdio_server_answers_again_after_its_node_died() {
     cluster.nodes[1].add_server("time", &time).await;
     let call = json!({ "arguments": { "timezone": "Asia/Tokyo" } });
     let path = "/api/v1/servers/time/tools/get_current_time/call";
-    for node in 0..3 {
-        cluster.nodes[node].wait_online("time").await;
-        cluster.nodes[node].api.post(path, &call).await.ok();
+    for node in &cluster.nodes {
+        node.wait_online("time").await;
+        node.api.post(path, &call).await.ok();
     }
     let owner = cluster.owner("mcp-server-time").await;
     cluster.kill(owner).await;
@@ -133,11 +133,11 @@ async fn a_cluster_killed_at_once_comes_back_with_everything_acknowledged() {
     for node in 0..3 {
         cluster.kill(node).await;
     }
-    for node in 0..3 {
-        cluster.nodes[node].launch();
+    for node in &mut cluster.nodes {
+        node.launch();
     }
-    for node in 0..3 {
-        cluster.nodes[node].wait_ready().await;
+    for node in &mut cluster.nodes {
+        node.wait_ready().await;
     }
     cluster.wait_settled().await;
     for node in 0..3 {

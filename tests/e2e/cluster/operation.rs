@@ -105,9 +105,9 @@ async fn a_drained_node_gives_everything_away_and_can_be_removed() {
     })
     .await;
     let call = json!({ "arguments": { "text": "after the drain" } });
-    for node in 0..3 {
+    for node in &scene.cluster.nodes {
         let path = "/api/v1/servers/placed/tools/note/call";
-        scene.cluster.nodes[node].api.post(path, &call).await.ok();
+        node.api.post(path, &call).await.ok();
     }
     order::one_at_a_time(&scene.journal.lives()).unwrap_or_else(|wrong| panic!("{wrong}"));
     scene.cluster.kill(owner).await;

@@ -52,7 +52,7 @@ fn killed() {
 async fn write(world: &World, round: u128, writer: usize) {
     let nodes: Vec<_> = world.nodes.values().collect();
     let node = nodes[writer % nodes.len()];
-    for count in 0.. {
+    for count in 0..usize::MAX {
         let key = format!("{round}-{writer}-{count}");
         if node.put(&key, &"x".repeat(count % 3_000)).await.is_ok() {
             let mut out = std::io::stdout().lock();

@@ -39,7 +39,7 @@ fn writer() {
         let writers = (0..WRITERS).map(|writer| {
             let node = &world.nodes[&(u128::from(writer) % NODES + 1)];
             async move {
-                for number in 0.. {
+                for number in 0..u64::MAX {
                     let key = format!("{writer}-{number}");
                     node.put(&key, &value(number)).await.unwrap();
                     println!("acknowledged {key}");

@@ -139,7 +139,7 @@ async fn compact_again_and_again(store: &Store, steps: &Semaphore) {
 }
 
 async fn write_lane(trees: &Trees, lane: u64, steps: &Semaphore) {
-    for step in trees.pair(lane).0 + 1.. {
+    for step in trees.pair(lane).0 + 1..u64::MAX {
         steps.acquire().await.unwrap().forget();
         if has_blob(step) {
             trees.store.blobs().put(Entry::blob(lane, step)).await.unwrap();

@@ -79,7 +79,7 @@ fn writer() {
         let store = Store::open(Path::new(&folder)).unwrap();
         let log = store.raw_log("log").unwrap();
         let state = store.replicated_state();
-        for index in replay(&store) + 1.. {
+        for index in replay(&store) + 1..u64::MAX {
             log.append([(index, b"entry".as_slice())])
                 .unwrap()
                 .wait()
