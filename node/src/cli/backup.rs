@@ -62,6 +62,12 @@ pub async fn run(target: &Target, args: BackupArgs, output: Output) -> Result<Ex
     }
 }
 
+/// Whether a backup at this path would destroy something other than an earlier backup.
+fn has_other_content(path: &Path) -> bool {
+    let has_content = path.metadata().is_ok_and(|file| file.is_file() && file.len() > 0);
+    has_content && !File::open(path).is_ok_and(|file| is_encrypted(&file) || read_header(file).is_ok())
+}
+
 async fn back_up(client: &Client, args: BackupArgs, output: Output) -> Result<ExitCode, CliError> {
     let query = if args.without_documents {
         vec![("documents", "false".to_owned())]
@@ -80,6 +86,11 @@ async fn back_up(client: &Client, args: BackupArgs, output: Output) -> Result<Ex
     {
         let reason = "the backup would replace the file with its passphrase; choose another path";
         return Err(CliError::Usage(reason.to_owned()));
+    }
+    if has_other_content(&args.file) {
+        let file = args.file.display();
+        let reason = format!("{file} exists and is no backup; choose another path, or delete the file");
+        return Err(CliError::Usage(reason));
     }
     let bytes = client
         .download(&["cluster", "backup"], &query, headers, &args.file)

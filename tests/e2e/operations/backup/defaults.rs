@@ -51,6 +51,22 @@ async fn set_secret(node: &Node) {
 }
 
 #[tokio::test]
+async fn a_backup_replaces_only_an_earlier_backup() {
+    let node = Node::start().await;
+    let [path, passphrase] = ["notes.txt", "passphrase"].map(|name| node.scratch().join(name));
+    std::fs::write(&passphrase, Node::BACKUP_PASSPHRASE).unwrap();
+    let backup = ["backup", utf8(&path), "--passphrase-file", utf8(&passphrase)];
+    std::fs::write(&path, "my notes").unwrap();
+    assert!(node.cli(&backup).await.failed().contains("is no backup"));
+    assert_eq!(std::fs::read_to_string(&path).unwrap(), "my notes");
+    // As `mktemp` leaves it.
+    std::fs::write(&path, "").unwrap();
+    for _ in 0..2 {
+        node.cli(&backup).await.ok();
+    }
+}
+
+#[tokio::test]
 async fn no_backup_is_written_without_a_passphrase_and_a_terminal_asks_for_one() {
     const PASSPHRASE: &str = Node::BACKUP_PASSPHRASE;
     let node = Node::start().await;
