@@ -31,6 +31,8 @@ pub struct ActiveServer {
     /// Whether it is allowed hosts that the sandbox of its node cannot enforce. Known only during an outage.
     pub cannot_allow_hosts: bool,
     pub start_obstacle: Option<StartObstacle>,
+    /// Whether its last health check has found that its files keep it on a node that is away.
+    pub waits_for_node: bool,
     /// The command that takes back the last change of its package, if it has not answered since.
     pub undo_command: Option<String>,
     /// Its last restart, or the last change of its settings or secrets.

@@ -19,6 +19,10 @@ pub fn for_server(
         let advice = format!("run `troupe server set {server}` with {option}");
         Remedy::new(RemedyAction::EditServer, label, advice)
     };
+    if offer.waits_for_node || code == Some(Code::ServerStays) {
+        let advice = format!("start its node, or run `troupe server move {server} NODE --leave-files`");
+        return Remedy::new(RemedyAction::OpenServer, "Move server", advice);
+    }
     if let Some(secret) = &offer.missing_secret {
         return set_secret("Set secret", secret);
     }
@@ -53,10 +57,6 @@ pub fn for_server(
             format!("run `troupe server login {server}`"),
         ),
         (Some(Code::ToolHeld), _) => review_tool_changes(),
-        (Some(Code::ServerStays), _) => {
-            let advice = format!("start its node, or run `troupe server move {server} NODE --leave-files`");
-            Remedy::new(RemedyAction::OpenServer, "Move server", advice)
-        }
         (Some(Code::SecretSourceUnavailable), _) => {
             Remedy::manual("Check the secret source", "make it reachable for all nodes")
         }
@@ -232,5 +232,7 @@ mod tests {
         // The former package would not start either.
         offer.cannot_allow_hosts = true;
         assert_eq!(label(&offer, Code::UpstreamUnreachable), "Check the sandbox");
+        offer.waits_for_node = true;
+        assert_eq!(label(&offer, Code::PlacedElsewhere), "Move server");
     }
 }

@@ -9,6 +9,7 @@ use troupe_edge::Caller;
 use troupe_monitoring::history::{ActiveServer, ActiveServers, ServerKind, StartObstacle};
 use troupe_protocol::access::SecretName;
 use troupe_protocol::error::Code;
+use troupe_protocol::failure::FailureCause;
 use troupe_protocol::health::HealthStatus;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::{Audience, ServerEntry, ServerName, Transport, name::BUILTIN_SERVER};
@@ -76,6 +77,9 @@ pub(crate) fn offer_without_tools(state: &ApiState, entry: &ServerEntry) -> Acti
     }
     if let Some(report) = state.health.report(&entry.name) {
         offer.start_obstacle = StartObstacle::of(&report);
+        let failure = report.last_failure().filter(|_| report.failures_in_a_row > 0);
+        offer.waits_for_node =
+            failure.is_some_and(|failure| matches!(failure.cause, FailureCause::NodeAway { .. }));
         offer.outage_ended_us = report.outage_ended_at.map_or(0, micros);
         // The shared connection of personal accounts has none of their tools and credentials.
         if !offer.has_personal_accounts {
