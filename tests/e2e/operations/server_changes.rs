@@ -48,6 +48,17 @@ async fn a_server_that_does_not_start_fails_its_command_and_stays() {
         assert_eq!(exit_code(&node, line).await, Some(expected), "{line}");
     }
     assert_eq!(operation(&node, "typo").await["transport"]["command"], "false");
+
+    let file = node.scratch().join("mcp.json");
+    std::fs::write(
+        &file,
+        r#"{ "mcpServers": { "pasted": { "command": "no-such-program" } } }"#,
+    )
+    .unwrap();
+    for attempt in ["first", "repeated"] {
+        let import = format!("server import {}", file.display());
+        assert_eq!(exit_code(&node, &import).await, Some(1), "{attempt}");
+    }
 }
 
 #[tokio::test]

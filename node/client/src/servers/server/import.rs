@@ -14,7 +14,7 @@ use http::Method;
 use serde_json::Value;
 use troupe_protocol::{
     address::is_on_this_machine,
-    server::{ImportFormat, ImportNote, ImportReport, ImportSource, ServerName},
+    server::{ImportFormat, ImportNote, ImportReport, ImportSource, ServerName, ServerPage},
     text::escaped,
 };
 use url::Url;
@@ -116,13 +116,18 @@ pub async fn run(
     if args.dry_run {
         output.note("dry run, nothing is changed:");
     }
-    let [names, disabled]: [Vec<String>; 2] = ["names", "disabled_names"]
+    let [names, disabled, unchanged]: [Vec<String>; 3] = ["names", "disabled_names", "skipped_names"]
         .map(|member| serde_json::from_value(answer[member].clone()).unwrap_or_default());
     output.show(answer, |report| describe_import(report, args.dry_run))?;
     if !args.dry_run
         && let Some(timeout) = args.wait.timeout()
     {
-        let started = names.iter().filter(|name| !disabled.contains(name));
+        // Otherwise the repetition of a failed import would succeed.
+        let offline = offline_among(client, unchanged).await?;
+        let started = names
+            .iter()
+            .filter(|name| !disabled.contains(name))
+            .chain(&offline);
         let failed = start::wait_for_servers(client, started, timeout, output).await;
         if !failed.is_empty() {
             has_failed = true;
@@ -141,6 +146,24 @@ pub async fn run(
     } else {
         ExitCode::SUCCESS
     })
+}
+
+async fn offline_among(client: &Client, mut names: Vec<String>) -> Result<Vec<String>, CliError> {
+    if names.is_empty() {
+        return Ok(names);
+    }
+    let mut offline = BTreeSet::new();
+    let mut query = vec![("status", "offline".to_owned())];
+    loop {
+        let page = client.get(&["servers"], &query).await?;
+        let page: ServerPage =
+            serde_json::from_value(page).map_err(|error| CliError::unknown_format(&error))?;
+        offline.extend(page.items.iter().map(|server| server.name.to_string()));
+        let Some(cursor) = page.next_cursor else { break };
+        query.splice(1.., [("cursor", cursor)]);
+    }
+    names.retain(|name| offline.contains(name));
+    Ok(names)
 }
 
 /// The node waits for the working servers that get another command or URL, and takes back what does not start.
