@@ -119,7 +119,14 @@ async fn a_first_sync_does_not_displace_what_was_added() {
     write(&staff, "rent.txt", "The rent is low.");
     add(&node, &staff.join("rent.txt"), &["-c", "depot"]).await.ok();
     write(&staff, "rent.txt", "The rent is high.");
+    assert!(
+        sync(&node, &staff, &["--dry-run"])
+            .await
+            .stderr
+            .contains("--replace")
+    );
     assert!(sync(&node, &staff, &[]).await.failed().contains("--replace"));
+    node.cli(&["document", "collection", "absent"]).await.failed();
     add(&node, &staff.join("rent.txt"), &["-c", "depot", "--replace"])
         .await
         .ok();

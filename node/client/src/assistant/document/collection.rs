@@ -62,15 +62,10 @@ pub(super) async fn run(client: &Client, args: CollectionArgs, output: Output) -
             })
         }
         name => output.show(
-            client.get(&["collections"], &[]).await?,
+            list_with(client, name.as_deref()).await?,
             |mut list: CollectionList| {
                 list.collections
                     .retain(|known| name.as_ref().is_none_or(|name| known.name.as_str() == name));
-                if let Some(name) = &name
-                    && list.collections.is_empty()
-                {
-                    return format!("there is no collection named {name} that you may read; `troupe document collection` lists yours");
-                }
                 let mut text = describe_collections(&list);
                 for collection in &list.collections {
                     text += &describe_state(collection, name.is_some());
@@ -78,6 +73,18 @@ pub(super) async fn run(client: &Client, args: CollectionArgs, output: Output) -
                 text
             },
         ),
+    }
+}
+
+/// The caller's collections, which must have the one with this name.
+async fn list_with(client: &Client, name: Option<&str>) -> Result<serde_json::Value, CliError> {
+    let list = client.get(&["collections"], &[]).await?;
+    let mut collections = list["collections"].as_array().into_iter().flatten();
+    match name {
+        Some(name) if !collections.any(|known| known["name"] == name) => Err(CliError::Failed(format!(
+            "there is no collection named {name} that you may read; `troupe document collection` lists yours"
+        ))),
+        _ => Ok(list),
     }
 }
 

@@ -133,14 +133,14 @@ impl<'a> SyncPass<'a> {
         Ok(self.outcome)
     }
 
-    fn warn_of_namesakes(&self, listed: &[Document]) {
+    fn warn_of_namesakes(&mut self, listed: &[Document]) {
         let names: BTreeSet<&str> = self
             .folder
             .files
             .keys()
             .filter_map(|path| path.rsplit('/').next())
             .collect();
-        for Document { name, id, .. } in listed.iter().filter(|document| document.path.is_none()) {
+        for Document { name, id, sha256, .. } in listed.iter().filter(|document| document.path.is_none()) {
             let name = composed(name);
             // The node decides on an upload to the same address.
             let plan = &self.outcome.plan;
@@ -148,6 +148,16 @@ impl<'a> SyncPass<'a> {
             if names.contains(name.as_str()) && !is_uploaded {
                 self.mirror.output.note(&format!(
                     "warning: {name} also exists without a path, and answers use both; to remove it, run `troupe document remove {id}`"
+                ));
+            }
+            let mut differs = || {
+                let checksum = self.memory.checksums.get(&name, &self.folder.files[&name]);
+                checksum.is_ok_and(|checksum| checksum != *sha256)
+            };
+            if self.mirror.args.dry_run && is_uploaded && differs() {
+                self.mirror.output.note(&format!(
+                    "warning: a document {name} with other content exists. Unless it is an attachment or unreadable, the sync fails for \
+                     this file until you run `troupe document add` with --replace"
                 ));
             }
         }
