@@ -1,4 +1,7 @@
-"""An MCP server (2025-06-18, stdio) whose tools use the file, process or socket that the caller names."""
+"""An MCP server (2025-06-18, stdio) whose tools use the file, process or socket that the caller names.
+
+With --notes, the files `*.note` in its home are its resources.
+"""
 import json
 import os
 import signal
@@ -37,16 +40,20 @@ def call(name: str, arguments: dict) -> dict:
 
 def main() -> None:
     schema = {"type": "object", "properties": {"target": {"type": "string"}}}
+    offered = {"tools": {}, "resources": {}} if "--notes" in sys.argv else {"tools": {}}
     for request in map(json.loads, sys.stdin):
         method = request.get("method")
         reply: dict = {"error": {"code": -32601, "message": "method not found"}}
         if method == "initialize":
             info = {"name": "reaching", "version": "1"}
-            reply = {"result": {"protocolVersion": "2025-06-18", "capabilities": {"tools": {}}, "serverInfo": info}}
+            reply = {"result": {"protocolVersion": "2025-06-18", "capabilities": offered, "serverInfo": info}}
         elif method == "ping":
             reply = {"result": {}}
         elif method == "tools/list":
             reply = {"result": {"tools": [{"name": name, "inputSchema": schema} for name in TOOLS]}}
+        elif method == "resources/list":
+            notes = [{"uri": f"note:{note.stem}", "name": note.stem} for note in Path.home().glob("*.note")]
+            reply = {"result": {"resources": notes}}
         elif method == "tools/call":
             reply = {"result": call(request["params"]["name"], request["params"]["arguments"])}
         if "id" in request:

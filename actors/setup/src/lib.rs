@@ -269,7 +269,8 @@ impl Setups {
         let parts = Arc::clone(&self.parts);
         let sealer = Arc::clone(&parts.sealer);
         let node = parts.registry.node();
-        let registry = RegistryDraft::read(&parts.store, sealer, parts.capacity, node).await?;
+        let mut registry = RegistryDraft::read(&parts.store, sealer, parts.capacity, node).await?;
+        registry.has_older_nodes = parts.registry.has_older_nodes();
         try_blocking(move || SetupDraft::read(parts, registry)).await
     }
 

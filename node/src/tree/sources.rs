@@ -9,7 +9,7 @@ use troupe_adapters::openapi::{DescriptionStore, DocumentError};
 use troupe_outbound::sources::{
     RegisteredServer, SecretChange, SecretFailure, SecretSource, ServerChange, ServerSource,
 };
-use troupe_outbound::{ConnectOptions, EraPolicy, FilePersistence};
+use troupe_outbound::{ConnectOptions, EraPolicy, FilePersistence, PersonalProcess};
 use troupe_protocol::failure::{Failure, FailureRemedy};
 use troupe_protocol::{
     access::{SecretName, SecretTemplate},
@@ -53,6 +53,10 @@ impl ServerSource for RegisteredServers {
             Accounts::Shared => entry.operation.sharing,
             Accounts::Personal => Sharing::PerPrincipal,
         }
+    }
+
+    fn personal_process(&self, name: &ServerName) -> Option<Arc<PersonalProcess>> {
+        self.0.default_sharing(name)?.personal_process().cloned()
     }
 
     fn has_default_sharing(&self, name: &ServerName) -> bool {

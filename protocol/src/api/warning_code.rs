@@ -187,8 +187,7 @@ warning_codes! {
         "The files in `node.setup_folder` could not be applied, or this node's files differ from the applied \
          ones.";
     SharingNotChosen = "sharing_not_chosen",
-        "A server's sharing is not chosen, and the default gives all callers one session, or gives the \
-         server no roots.";
+        "On a node that still runs release 0.6, all people share a command's process; upgrade the node.";
     SlowHandler = "slow_handler",
         "An actor has been handling one message for a long time.";
     StateDiffers = "state_differs",

@@ -39,12 +39,16 @@ pub struct Operation {
     /// Callers that share one connection or process.
     #[serde(default, skip_serializing_if = "Sharing::is_shared")]
     pub sharing: Sharing,
-    /// Whether someone has set `sharing`. If false, each user has a separate session at a URL that issues session IDs.
+    /// Whether someone has set `sharing`. If false, each user has a separate process of most commands, and a separate session at
+    /// a URL that issues session IDs.
     pub sharing_chosen: Option<bool>,
     /// Always true, except for a server from format 5 or earlier until all nodes have format 7. Troupe then migrates it to
     /// the defaults of a new server.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_agent_defaults: bool,
+    /// True for every command once all nodes have format 7. Until then, all callers share its process unless `sharing` is set.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_personal_default: bool,
     /// Names of the client's HTTP headers that the server gets, in lower case.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub pass_headers: Vec<String>,
@@ -124,6 +128,17 @@ impl Operation {
     /// nodes of a rolling upgrade must agree.
     pub fn awaits_migration(&self) -> bool {
         !self.has_agent_defaults
+    }
+
+    /// Whether the server is a command that still lacks the default of a process for each person.
+    pub fn awaits_personal_default(&self) -> bool {
+        self.is_process() && !self.has_personal_default
+    }
+
+    /// Whether the server is a command, and none of its options says who shares its process.
+    pub fn leaves_sharing_open(&self) -> bool {
+        let is_chosen = self.sharing_chosen == Some(true) || !self.sharing.is_shared();
+        self.is_process() && !is_chosen && self.accounts.are_shared() && !self.stateless
     }
 
     /// Whether the server is an MCP server at a URL.

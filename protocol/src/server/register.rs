@@ -66,8 +66,9 @@ pub struct NewServer {
     /// Start timeout in milliseconds: from the start of the process or the first request to the first response. Default:
     /// the node's, and additional time while `npx`, `uvx`, `docker` or another package tool installs the server.
     pub start_timeout_ms: Option<u64>,
-    /// Callers that share one connection or process. Default: all, but each user and each window of `troupe connect` has a
-    /// separate session at a URL that issues session IDs.
+    /// Callers that share one connection or process. Default: each person has their own process of a command, unless it
+    /// is stateless or names its data; each user and each window of `troupe connect` has a separate session at a URL that
+    /// issues session IDs.
     pub sharing: Option<Sharing>,
     /// Accounts at the server that calls use. Default: `personal` if a value refers to `${secret:mine/NAME}`, otherwise
     /// `shared`.

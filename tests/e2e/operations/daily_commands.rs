@@ -19,7 +19,7 @@ async fn what_needs_no_decision_is_left_to_server_show() {
         return;
     };
     let shown = node.cli(&["server", "show", "billing"]).await.ok();
-    for caveat in ["share the process", "Its calls fail while"] {
+    for caveat in ["their own process", "Its calls fail while"] {
         assert!(!notes.contains(caveat), "{notes}");
         assert!(shown.contains(caveat), "{shown}");
     }

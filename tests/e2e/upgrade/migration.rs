@@ -165,6 +165,65 @@ async fn servers_of_0_3_change_with_the_last_node_and_keep_their_files() {
 
 #[tokio::test]
 #[ignore = "needs the released program: make test-upgrade"]
+async fn a_command_stays_shared_only_if_users_may_have_files_there() {
+    if parts::sandbox().is_none() {
+        return;
+    }
+    let mut cluster = ClusterOptions::default().program(released()).start(3).await;
+    let api = cluster.nodes[0].api.clone();
+    let add = async |cluster: &Cluster, name: &str| {
+        let new = json!({ "name": name, "command": notes::PROGRAM, "args": [name], "sandbox": { "enabled": true } });
+        cluster.nodes[0].api.post("/api/v1/servers", &new).await.ok();
+    };
+    add(&cluster, "team").await;
+    add(&cluster, "private").await;
+    super::run_released(&cluster.nodes[0], &["access", "allow", "role:admin", "private"]).await;
+    let key = json!({ "name": "ada", "role": "user" });
+    let ada = api.with_key(api.post("/api/v1/keys", &key).await.ok()["key"].as_str());
+    first_answer(&ada, "team", "write", &json!({ "text": "of the team" })).await;
+    first_answer(
+        &api,
+        "private",
+        "write",
+        &json!({ "text": "of the administrator" }),
+    )
+    .await;
+
+    replace_program(&mut cluster, 0, None).await;
+    // The nodes of the last release would give ada the shared process.
+    add(&cluster, "later").await;
+    cluster.nodes[0]
+        .cli(&["access", "allow", "key:ada", "later"])
+        .await
+        .ok();
+    first_answer(&ada, "later", "write", &json!({ "text": "during the upgrade" })).await;
+    let findings = cluster.nodes[0].cli(&["doctor"]).await.stdout;
+    assert!(
+        findings.contains("later, team: these commands may have kept files"),
+        "{findings}"
+    );
+
+    for node in 1..3 {
+        replace_program(&mut cluster, node, None).await;
+    }
+    cluster.nodes[0].wait_migrated().await;
+    cluster.nodes[0]
+        .cli(&["access", "allow", "key:ada", "private"])
+        .await
+        .ok();
+    first_answer(&ada, "private", "write", &json!({ "text": "of ada" })).await;
+    for (caller, server, note) in [
+        (&ada, "team", "of the team"),
+        (&ada, "later", "during the upgrade"),
+        (&ada, "private", "of ada"),
+        (&api, "private", "of the administrator"),
+    ] {
+        assert_eq!(first_answer(caller, server, "read", &json!({})).await, note);
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs the released program: make test-upgrade"]
 async fn a_window_continues_its_users_session_at_a_url_of_0_5() {
     let Some((_basket, url)) = start_basket().await else {
         return;

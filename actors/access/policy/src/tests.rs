@@ -93,6 +93,7 @@ fn team(rules: Vec<AccessRule>) -> Team {
             scope: KeyScope::default(),
             expires_at: None,
             is_self_made: false,
+            is_of_node: false,
             sees_claims: false,
             grant: None,
             consent: None,

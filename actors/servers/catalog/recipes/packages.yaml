@@ -43,6 +43,11 @@
         - { name: --no-sandbox, is_unsafe_outside: true, unless: [--sandbox, --cdp-endpoint, --extension, PLAYWRIGHT_MCP_SANDBOX] }
         - name: --executable-path
           unless: [--browser, --cdp-endpoint, --extension, --config, PLAYWRIGHT_MCP_BROWSER, PLAYWRIGHT_MCP_EXECUTABLE_PATH]
+      program: playwright-mcp
+      people:
+        switches: [--isolated]
+        withheld: [--user-data-dir, --output-dir, PLAYWRIGHT_MCP_USER_DATA_DIR, PLAYWRIGHT_MCP_OUTPUT_DIR]
+        shared_with: [--cdp-endpoint, --extension, PLAYWRIGHT_MCP_CDP_ENDPOINT, PLAYWRIGHT_MCP_EXTENSION]
       usual_paths:
         executable-path:
           - /usr/bin/chromium
@@ -104,6 +109,10 @@
         - name: --executablePath
           unless: [--executable-path, -e, --channel,
             --browserUrl, --browser-url, -u, --wsEndpoint, --ws-endpoint, -w, --autoConnect, --auto-connect]
+      people:
+        switches: [--isolated]
+        withheld: [--userDataDir, --user-data-dir]
+        shared_with: [--browserUrl, --browser-url, -u, --wsEndpoint, --ws-endpoint, -w, --autoConnect, --auto-connect]
       usual_paths:
         executablePath:
           - /usr/bin/chromium
@@ -538,6 +547,7 @@
       keeps_files: true
       inputs: { MEMORY_FILE_PATH: write_folder }
     troupe.registry/recipe-details:
+      program: mcp-server-memory
       data_inputs: [{ name: MEMORY_FILE_PATH, file: memory.jsonl }]
     troupe.registry/advertised-tools: [
       { name: add_observations }, { name: create_entities }, { name: create_relations }, { name: delete_entities },
@@ -732,6 +742,7 @@
     troupe.registry/recipe:
       category: Utilities
       is_tested: true
+    troupe.registry/recipe-details: { is_stateless: true }
     troupe.registry/advertised-tools: [{ name: convert_time }, { name: get_current_time }]
 
 - name: io.github.modelcontextprotocol/fetch
@@ -756,6 +767,7 @@
       is_tested: true
       permissions:
         allow_hosts: ["*"]
+    troupe.registry/recipe-details: { is_stateless: true }
     troupe.registry/advertised-tools: [{ name: fetch }]
 
 # Later versions need Node.js 22.

@@ -93,8 +93,10 @@ pub(super) fn in_memory(texts: &[&str], is_builtin: bool) -> io::Result<CatalogC
 
 #[cfg(test)]
 mod tests {
-    use troupe_protocol::server::Sharing;
+    use serde_json::json;
+    use troupe_protocol::server::{Operation, Sharing};
     use troupe_registry::install;
+    use troupe_registry::recipe::DefaultSharing;
 
     use super::*;
 
@@ -120,6 +122,62 @@ mod tests {
                     "{name}: {input}"
                 );
             }
+        }
+    }
+
+    /// What a further person gets of a command, in short.
+    fn personal_line(line: &str, named_by: Option<&str>) -> String {
+        let mut words = line.split(' ');
+        let transport = json!({ "type": "stdio", "command": words.next(), "args": Vec::from_iter(words) });
+        let data_path = named_by.map(|named_by| json!({ "named_by": named_by }));
+        let operation = json!({ "enabled": true, "transport": transport, "data_path": data_path });
+        let operation: Operation = serde_json::from_value(operation).unwrap();
+        let process = match DefaultSharing::of(&operation, &PACKAGE_RECIPES) {
+            DefaultSharing::Stateless => return "stateless".to_owned(),
+            DefaultSharing::NamedData { named_by } => return named_by,
+            DefaultSharing::PerPerson { process, .. } => process,
+        };
+        let mut args = line.split(' ').skip(1).map(str::to_owned).collect();
+        let mut env = Default::default();
+        process.adapt(&mut args, &mut env, "/ada".as_ref());
+        let sharing: &str = process.sharing.into();
+        args.extend(env.into_keys());
+        format!("{sharing}: {}", args.join(" "))
+    }
+
+    #[test]
+    fn further_people_get_what_the_recipe_of_a_command_needs() {
+        let db = Some("argument --db-path");
+        let profile = Some("argument --user-data-dir");
+        for (line, named_by, expected) in [
+            ("uvx mcp-server-time", None, "stateless"),
+            ("uvx mcp_server_fetch==1", None, "stateless"),
+            ("uvx shop", None, "per_principal: shop"),
+            ("uvx shop --db-path /a.db", db, "argument --db-path"),
+            ("uvx mcp-server-sqlite --db-path /a.db", db, "argument --db-path"),
+            (
+                "uvx mcp-server-sqlite --db-path /d/server-data/a.1700000000000/data.db",
+                db,
+                "per_principal: mcp-server-sqlite --db-path /ada/data.db",
+            ),
+            (
+                "npx --registry=https://npm.example @modelcontextprotocol/server-memory",
+                None,
+                "per_principal: --registry=https://npm.example @modelcontextprotocol/server-memory MEMORY_FILE_PATH",
+            ),
+            (
+                "/usr/bin/mcp-server-memory",
+                None,
+                "per_principal: MEMORY_FILE_PATH",
+            ),
+            (
+                "npx @playwright/mcp@latest --user-data-dir /profile",
+                profile,
+                "per_session: @playwright/mcp@latest --isolated",
+            ),
+            ("npx @playwright/mcp --extension", None, "argument --extension"),
+        ] {
+            assert_eq!(personal_line(line, named_by), expected, "{line}");
         }
     }
 

@@ -1,11 +1,14 @@
 //! The settings of a connection beside its transport.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use troupe_protocol::mcp::Era;
 use troupe_protocol::server::{Libraries, McpGeneration, Operation, Sandbox, Sharing, Transport};
 use troupe_protocol::time::Timestamp;
+
+use crate::PersonalProcess;
 
 /// The settings of a connection beside its transport. A change restarts the server.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -31,6 +34,8 @@ pub struct ConnectOptions {
     pub may_save_late: bool,
     /// Time without calls after which a process stops.
     pub idle_stop: Option<Duration>,
+    /// Present for the process of a further person at a command whose sharing is not chosen.
+    pub personal: Option<Arc<PersonalProcess>>,
 }
 
 /// In which generation of MCP a call reaches a server that has both.
@@ -140,6 +145,7 @@ impl ConnectOptions {
             test_files: TestFiles::default(),
             may_save_late: !operation.stateless,
             idle_stop: operation.idle_stop_ms.map(Duration::from_millis),
+            personal: None,
         }
     }
 }

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::{ConnectOptions, EraPolicy};
+use crate::{ConnectOptions, EraPolicy, PersonalProcess};
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use secrecy::SecretString;
@@ -68,6 +68,11 @@ pub trait ServerSource: Send + Sync + 'static {
 
     /// Which users share a connection to this server. With separate accounts, a connection is for one principal.
     fn sharing(&self, name: &ServerName) -> Sharing;
+
+    /// What each person but the node's administrator gets instead of the shared process, if anything.
+    fn personal_process(&self, _name: &ServerName) -> Option<Arc<PersonalProcess>> {
+        None
+    }
 
     /// Whether Troupe decides what callers share: the server was registered without a choice.
     fn has_default_sharing(&self, _name: &ServerName) -> bool {

@@ -10,6 +10,7 @@ use tokio::time::Instant;
 use troupe_blobs::BlobService;
 use troupe_cluster::{ActorLocation, ClusterHandle};
 use troupe_connections::upstream::UpstreamsHandle;
+use troupe_identity::access::AccessHandle;
 use troupe_monitoring::events::EventsHandle;
 use troupe_protocol::api::{Severity, Warning};
 use troupe_protocol::cluster::{Address, EntityKind, Epoch, Placement, PlacementChange};
@@ -37,6 +38,9 @@ pub struct PlacementDependencies {
     pub store: Store,
     pub blobs: BlobService,
     pub cluster: ClusterHandle,
+    pub access: AccessHandle,
+    /// Whether the node serves callers without a key.
+    pub is_open: bool,
     pub registry: RegistryHandle,
     pub upstreams: UpstreamsHandle,
     pub events: EventsHandle,

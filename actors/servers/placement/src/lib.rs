@@ -97,6 +97,11 @@ impl PlacementHandle {
         self.0.reporter().describe(name)
     }
 
+    /// Whether the migration is going to give this command `--sharing shared`.
+    pub fn will_stay_shared(&self, server: &ServerEntry) -> bool {
+        server.operation.awaits_personal_default() && migration::may_have_files_of_people(&self.0, server)
+    }
+
     /// The servers that wait for a node, or whose files are at risk.
     pub fn warnings(&self) -> Vec<Warning> {
         self.0.reporter().warnings()

@@ -11,6 +11,8 @@ use troupe_protocol::api::Severity;
 use troupe_protocol::cluster::{ClusterFormat, Membership};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::ServerEntry;
+use troupe_registry::UseSoFar;
+use troupe_registry::recipe::DefaultSharing;
 use troupe_runtime::Deadline;
 
 use crate::context::PlacementContext;
@@ -62,6 +64,9 @@ fn is_due(context: &PlacementContext) -> bool {
 
 /// Does nothing if the server is another node's task, or is not ready.
 async fn migrate(context: &PlacementContext, entry: &ServerEntry) -> Result<(), PlacementError> {
+    if !entry.operation.awaits_migration() {
+        return give_personal_default(context, entry).await;
+    }
     let membership = context.cluster.membership();
     let needs = context.needs_of(entry).filter(|needs| !needs.is_stateless);
     let placement = needs.as_ref().and_then(|needs| context.placement_of(needs));
@@ -82,8 +87,9 @@ async fn migrate(context: &PlacementContext, entry: &ServerEntry) -> Result<(), 
         _ => return Ok(()),
     }
     let name = &entry.name;
-    let has_sessions = context.upstreams.has_sessions_of_people(name);
-    let migrated = context.registry.migrate(name, home, has_sessions).await?;
+    let use_so_far = use_so_far(context, entry).await?;
+    let migrated = context.registry.migrate(name, home, use_so_far).await?;
+    announce_kept_sharing(context, entry, &migrated).await;
     let was_spread = needs.is_some_and(|needs| needs.spreads_people()) && membership.members.len() > 1;
     let node = context.cluster.name_of(context.own);
     let (severity, text) = if migrated.operation.sharing != entry.operation.sharing {
@@ -110,6 +116,64 @@ async fn migrate(context: &PlacementContext, entry: &ServerEntry) -> Result<(), 
     };
     context.announce(name, severity, text).await;
     Ok(())
+}
+
+/// For a command of format 6, which needs nothing of its node.
+async fn give_personal_default(
+    context: &PlacementContext,
+    entry: &ServerEntry,
+) -> Result<(), PlacementError> {
+    if context.cluster.leads() {
+        let use_so_far = use_so_far(context, entry).await?;
+        let migrated = context
+            .registry
+            .migrate(&entry.name, context.own, use_so_far)
+            .await?;
+        announce_kept_sharing(context, entry, &migrated).await;
+    }
+    Ok(())
+}
+
+async fn use_so_far(context: &PlacementContext, entry: &ServerEntry) -> Result<UseSoFar, PlacementError> {
+    // After a start or a restore, the policy may still lack users.
+    if !context.access.refresh().await {
+        return Err(PlacementError::Undecided);
+    }
+    Ok(UseSoFar {
+        has_sessions_of_people: context.upstreams.has_sessions_of_people(&entry.name),
+        may_have_files_of_people: may_have_files_of_people(context, entry),
+    })
+}
+
+/// Whether a process for each person would hide files that a command may have kept for others than the node's administrator.
+pub(crate) fn may_have_files_of_people(context: &PlacementContext, entry: &ServerEntry) -> bool {
+    let operation = &entry.operation;
+    if !operation.leaves_sharing_open() {
+        return false;
+    }
+    let policy = context.access.policy().load();
+    let name = entry.name.as_str();
+    let has_people =
+        policy.may_serve_further_people(name) || (context.is_open && policy.may_serve_others(name));
+    has_people
+        && matches!(
+            context.registry.default_sharing_of(operation),
+            DefaultSharing::PerPerson {
+                may_keep_files: true,
+                ..
+            }
+        )
+}
+
+async fn announce_kept_sharing(context: &PlacementContext, before: &ServerEntry, after: &ServerEntry) {
+    if before.operation.leaves_sharing_open() && !after.operation.leaves_sharing_open() {
+        let name = &after.name;
+        let text = format!(
+            "{name} now has --sharing shared, because it may have kept files for its users. They go on sharing one process and \
+             its files. If a setup file has this server, add `sharing = \"shared\"` there."
+        );
+        context.announce(name, Severity::Info, text).await;
+    }
 }
 
 /// Whether the homes that format 3 has left are claimed, or can be gathered.

@@ -15,6 +15,7 @@ use troupe_sandbox::{ConfinedProcess, ConfinedProgram, ConfinementMeans};
 use crate::CommandLine;
 use crate::command_home::{CommandHome, HomeUse, is_own_entry};
 use crate::environment::inherited;
+use crate::personal_home::{needs_working_folder, use_home};
 use crate::process::{self, Pipes, ProcessTree, SpawnError};
 use crate::server_files::ServerFiles;
 
@@ -81,16 +82,17 @@ pub enum CommandCallers {
     Trusted,
 }
 
-/// `files` is absent in tests of connections alone.
+/// `personal_home` replaces the node's home. `files` is absent in tests of connections alone.
 pub async fn start(
     server: &ServerName,
     line: &CommandLine<'_>,
     callers: CommandCallers,
+    personal_home: Option<&Path>,
     files: Option<&ServerFiles>,
 ) -> Result<(ProcessTree, Pipes, SecretProtection), SpawnError> {
     let refused = |reason: String| SpawnError::refused(line.command, reason);
     let Some(files) = files else {
-        let (tree, pipes) = process::spawn(&program_of(line, None)?).map_err(refused)?;
+        let (tree, pipes) = process::spawn(&program_of(line, None, None)?).map_err(refused)?;
         return Ok((tree, pipes, SecretProtection::default()));
     };
     let home = files.home.enter().await;
@@ -107,7 +109,7 @@ pub async fn start(
         env: &followed.env,
         bundle: line.bundle,
     };
-    let program = program_of(&followed, Some(&files.home))?;
+    let program = program_of(&followed, Some(&files.home), personal_home)?;
     if callers != CommandCallers::Trusted {
         protection.exposure = Some(match means_for(&program.path, line.args, files).await {
             Err(obstacle) => SecretExposure::Unavoidable(obstacle),
@@ -115,7 +117,8 @@ pub async fn start(
                 SecretExposure::UntilShared
             }
             Ok(means) => {
-                let confining = confine(server, program, line.bundle, means, files);
+                let given = line.bundle.map(Path::new).into_iter().chain(personal_home);
+                let confining = confine(server, program, given.map(Path::to_owned).collect(), means, files);
                 let (tree, pipes, confined) = confining.await.map_err(refused)?;
                 protection.confined = Some(Box::new(confined));
                 return Ok((tree, pipes, protection));
@@ -179,10 +182,19 @@ fn closes_home(means: ConfinementMeans, files: &ServerFiles) -> bool {
     means == ConfinementMeans::Landlock || files.home.is_data_folder()
 }
 
-fn program_of(line: &CommandLine<'_>, home: Option<&CommandHome>) -> Result<ConfinedProgram, SpawnError> {
+fn program_of(
+    line: &CommandLine<'_>,
+    home: Option<&CommandHome>,
+    personal_home: Option<&Path>,
+) -> Result<ConfinedProgram, SpawnError> {
     let default = home.and_then(CommandHome::working_folder);
     let cwd = match line.cwd {
         Some(cwd) => Some(default.unwrap_or_default().join(cwd)),
+        None if personal_home.is_some()
+            && !needs_working_folder(line.command, line.args, default.as_deref()) =>
+        {
+            personal_home.map(Path::to_owned)
+        }
         None => default,
     };
     if let Some(cwd) = cwd.as_deref().filter(|cwd| !cwd.is_dir()) {
@@ -194,13 +206,16 @@ fn program_of(line: &CommandLine<'_>, home: Option<&CommandHome>) -> Result<Conf
     }
     let own = line.env.iter();
     let own = own.map(|(name, value)| (name.into(), value.expose_secret().into()));
-    let env = inherited(installs_packages(line.command, line.args), std::env::vars_os())
+    let mut env = inherited(installs_packages(line.command, line.args), std::env::vars_os())
         .chain(home.into_iter().flat_map(CommandHome::variables))
-        .chain(own);
+        .collect();
+    if let Some(personal_home) = personal_home {
+        use_home(&mut env, &Vec::from_iter(line.env.keys()), personal_home);
+    }
     Ok(ConfinedProgram {
         path: process::find(line.command, cwd.as_deref().and_then(Path::to_str), line.env)?,
         args: line.args.to_vec(),
-        env: env.collect(),
+        env: env.into_iter().chain(own).collect(),
         cwd,
     })
 }
@@ -208,7 +223,7 @@ fn program_of(line: &CommandLine<'_>, home: Option<&CommandHome>) -> Result<Conf
 async fn confine(
     server: &ServerName,
     program: ConfinedProgram,
-    bundle: Option<&str>,
+    given: Vec<PathBuf>,
     means: ConfinementMeans,
     files: &ServerFiles,
 ) -> Result<(ProcessTree, Pipes, ConfinedProcess), String> {
@@ -226,7 +241,7 @@ async fn confine(
             .folder()
             .into_iter()
             .chain(files.home.remaining())
-            .chain(bundle.map(PathBuf::from))
+            .chain(given)
             .collect(),
         has_data_folder_as_home: files.home.is_data_folder(),
     };

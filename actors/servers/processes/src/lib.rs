@@ -3,11 +3,13 @@
 //! # Layout
 //! - [`process`]: starts and signals a process with its descendants; [`sandboxed`]: the same in a sandbox
 //! - [`environment`]: the variables that it inherits; [`server_files`]: its folders; [`command_home`]: its home in a service
+//! - `personal_home`: the home of a further person without a sandbox
 //! - [`single_process`]: one process at a time; [`process::orphans`]: ends processes that outlive their node
 
 pub mod command_home;
 pub mod confined;
 pub mod environment;
+mod personal_home;
 pub mod process;
 pub mod sandboxed;
 pub mod server_files;

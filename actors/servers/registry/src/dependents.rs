@@ -277,11 +277,13 @@ impl DependentRecords {
 
 pub(crate) fn summary_of(reason: DeletionReason, record: &ServerRecord) -> SoftDeleted {
     let operation = &record.operation;
-    let has_folder = operation.sandbox.is_some() || operation.folder.is_some();
+    let may_have_homes = operation.sandbox.is_some() || operation.has_personal_default;
+    let has_folder = may_have_homes || operation.folder.is_some();
     SoftDeleted {
         folder: has_folder.then(|| operation.folder_of(&record.name).to_owned()),
         registered_at: Some(record.created_at),
         has_agent_defaults: operation.has_agent_defaults,
+        has_personal_default: operation.has_personal_default,
         origins: BTreeMap::from([(record.name.to_string(), origin_of(record))]),
         ..SoftDeleted::new(reason, record.name.as_str())
     }

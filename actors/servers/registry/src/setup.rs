@@ -27,7 +27,7 @@ use crate::passed_headers;
 use crate::placement;
 use crate::secrets::SecretSealer;
 use crate::shell::{digest_of, registration_of};
-use crate::state::{RegistryChange, RegistryState, unused_version};
+use crate::state::{RegistryChange, RegistryState, migration, unused_version};
 use crate::storage::RegistryStorage;
 use library_dates::LibraryDates;
 
@@ -43,6 +43,8 @@ pub struct RegistryDraft {
     /// The OpenAPI documents and gRPC descriptors of servers whose own have changed; `None` if they have none any more.
     descriptions: BTreeMap<ServerName, Option<String>>,
     pub batch: RecordBatch,
+    /// As [`RegistryHandle::has_older_nodes`](crate::RegistryHandle::has_older_nodes). The caller sets it.
+    pub has_older_nodes: bool,
     /// `enabled` of each server as its file last had it. The caller sets it, and stores it afterwards.
     pub enabled_in_files: BTreeMap<String, bool>,
     /// Where the result differs from what the setup says.
@@ -73,6 +75,7 @@ impl RegistryDraft {
             sealer,
             node,
             descriptions: BTreeMap::new(),
+            has_older_nodes: false,
             batch: RecordBatch::default(),
             enabled_in_files: BTreeMap::new(),
             notes: Vec::new(),
@@ -315,6 +318,9 @@ impl RegistryDraft {
             new_secrets: &[],
         };
         paths.record_in(&mut change, &self.state);
+        if self.has_older_nodes {
+            migration::withhold_personal_default(&mut change);
+        }
         let undo_notes = package_change::record_in(&mut change, &self.state, &self.storage.aside.store);
         self.notes.extend(undo_notes.into_iter().map(|(_, note)| note));
         if let Some(record) = change

@@ -30,6 +30,7 @@ use crate::messages::{
 };
 use crate::record::ServerRecord;
 use crate::secrets::SecretSealer;
+use crate::state::migration::UseSoFar;
 use crate::state::{RegistryChange, RegistryState, migration};
 use crate::storage::{ChangePart, RegistryStorage, StoredChanges};
 use crate::view::RegistryView;
@@ -105,9 +106,9 @@ impl Actor for RegistryActor {
             RegistryMessage::Migrate {
                 name,
                 home,
-                has_sessions_of_people,
+                use_so_far,
                 reply,
-            } => reply.send(self.migrate(&name, home, has_sessions_of_people).await),
+            } => reply.send(self.migrate(&name, home, use_so_far).await),
             RegistryMessage::Publish {
                 name,
                 manifest,
@@ -246,10 +247,10 @@ impl RegistryActor {
         &mut self,
         name: &ServerName,
         home: NodeId,
-        has_sessions_of_people: bool,
+        use_so_far: UseSoFar,
     ) -> Result<Arc<ServerEntry>, RegistryError> {
         self.change_for(home, None, |state| {
-            let change = migration::migrate(state.get(name)?, has_sessions_of_people, clock::now());
+            let change = migration::migrate(state.get(name)?, use_so_far, clock::now());
             let secrets = Vec::new();
             Ok(PlannedChange { change, secrets })
         })
@@ -324,6 +325,9 @@ impl RegistryActor {
             };
             server_data::check_new_secrets(&change.puts, &secrets)?;
             self.record_data_paths(node, &mut change, &secrets);
+            if self.shared.has_older_nodes() {
+                migration::withhold_personal_default(&mut change);
+            }
             let guards = match &document {
                 Some((name, text)) => {
                     let storage = self.documents.put(name, text).await;

@@ -56,6 +56,9 @@ pub struct SoftDeleted {
     /// That of the server, which gets its migration when it returns without it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_agent_defaults: bool,
+    /// Likewise.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_personal_default: bool,
     /// For each server, the origin for which the accounts were given.
     pub(crate) origins: BTreeMap<String, String>,
     pub user: Option<User>,
@@ -78,6 +81,7 @@ impl SoftDeleted {
             folder: None,
             registered_at: None,
             has_agent_defaults: false,
+            has_personal_default: false,
             origins: BTreeMap::new(),
             user: None,
             is_finished: false,

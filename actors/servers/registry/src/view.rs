@@ -4,7 +4,7 @@
 //! the official API's in [`super::official`].
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use troupe_protocol::access::SecretName;
 use troupe_protocol::server::{
@@ -12,6 +12,7 @@ use troupe_protocol::server::{
 };
 
 use crate::draft::seal::login_secret;
+use crate::recipe::DefaultSharing;
 use crate::record::{PublishedVersion, ServerRecord};
 use crate::search::SearchText;
 use crate::state::RegistryState;
@@ -23,6 +24,8 @@ pub(crate) struct ListedServer {
     pub record: Arc<ServerRecord>,
     pub text: SearchText,
     pub advertised_tools_count: Option<u32>,
+    /// Set at its first use, so that the start of a node does not wait for the recipes.
+    pub default_sharing: OnceLock<DefaultSharing>,
 }
 
 impl ListedServer {
@@ -37,6 +40,7 @@ impl ListedServer {
             record: Arc::clone(record),
             text,
             advertised_tools_count,
+            default_sharing: OnceLock::new(),
         })
     }
 }
@@ -110,7 +114,8 @@ impl RegistryView {
     /// The servers that still lack today's defaults.
     pub fn awaiting_migration(&self) -> impl Iterator<Item = &ServerEntry> {
         let entries = self.servers.values().map(|listed| &*listed.entry);
-        entries.filter(|entry| entry.operation.awaits_migration())
+        entries
+            .filter(|entry| entry.operation.awaits_migration() || entry.operation.awaits_personal_default())
     }
 
     /// All servers, by name.

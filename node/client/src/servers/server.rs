@@ -173,8 +173,7 @@ pub struct AddArgs {
     wait: WaitArgs,
     #[command(flatten)]
     process: process::ProcessArgs,
-    /// Timeout of tool calls, such as 30s [default: 10m for MCP clients and 60s for other callers, unless
-    /// upstream.call_timeout_ms in cluster.toml is changed].
+    /// Timeout of tool calls, such as 30s [default: 10m, unless upstream.call_timeout_ms in cluster.toml is changed].
     #[arg(long, visible_alias = "call-timeout", value_name = "DURATION", value_parser = milliseconds::<u64>, help_heading = headings::TIMEOUTS)]
     call_timeout_ms: Option<u64>,
     /// Timeout of calls to one tool, such as search=10m; can be repeated [default:
@@ -189,7 +188,8 @@ pub struct AddArgs {
     start_timeout_ms: Option<u64>,
     /// Calls that share a connection to the server, or a process of COMMAND. shared: all calls; per_principal: calls by
     /// the same user or key; per_session: calls in the same window of `troupe connect` or the same MCP session [default:
-    /// shared, but each user and each window has a separate session at a URL that issues session IDs].
+    /// each person has their own process and files, unless COMMAND is stateless or names its data; each user and each window
+    /// has a separate session at a URL that issues session IDs].
     ///
     /// With per_session, a client with neither a window nor a session shares its user's connection or process. Such
     /// clients are the chat, the REST API, and clients of MCP 2026-07-28 that connect by URL. Only its user
@@ -487,7 +487,7 @@ async fn add(
     ended
 }
 
-/// Says what new servers can reach, which node they cannot leave, and what needs a decision: each note once, with its servers.
+/// Says what new servers can reach, and which node they cannot leave: each note once, with its servers.
 pub(super) async fn note_consequences(
     client: &Client,
     names: &[String],
@@ -497,19 +497,10 @@ pub(super) async fn note_consequences(
     // An import may have thousands of servers.
     const SERVERS_MAX: usize = 100;
     let mut servers_by_note: BTreeMap<String, Vec<&String>> = BTreeMap::new();
-    let status = client.get(&["status"], &[]).await.unwrap_or_default();
     for name in names.iter().take(SERVERS_MAX) {
         let detail = client.get(&["servers", name], &[]).await.unwrap_or_default();
-        let is_undecided =
-            |warning: &Value| warning["code"] == "sharing_not_chosen" && warning["subject"] == **name;
-        let needs_choice = status["warnings"]
-            .as_array()
-            .is_some_and(|all| all.iter().any(is_undecided));
         let mut notes = notes_of(&detail);
         notes.extend(placement::note(&detail));
-        if needs_choice {
-            notes.extend(detail["sharing_note"].as_str().map(str::to_owned));
-        }
         for note in notes {
             servers_by_note.entry(note).or_default().push(name);
         }

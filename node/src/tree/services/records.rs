@@ -12,6 +12,8 @@ use troupe_policy::audit::{self, AuditHandle, AuditSettings};
 use troupe_policy::call_records::{self, CallRecordsHandle, HashKey};
 use troupe_policy::guards::{self, GuardsHandle};
 use troupe_policy::stored_results;
+use troupe_protocol::cluster::ClusterFormat;
+use troupe_registry::SharingFacts;
 use troupe_registry::{RegistryHandle, VirtualServersHandle, virtual_servers};
 use troupe_runtime::ChildSpec;
 use troupe_secrets::secret_sources::SecretSources;
@@ -75,6 +77,11 @@ pub(super) async fn build(
     let sealer = Arc::new(VaultSealer { vault: vault.clone() });
     let (registry_child, registry) =
         troupe_registry::child(system, store, sealer.clone(), capacity, cluster.node_id())?;
+    let members = cluster.clone();
+    registry.set_sharing_facts(SharingFacts {
+        recipes: || &troupe_catalog::PACKAGE_RECIPES,
+        has_older_nodes: Box::new(move || members.membership().format() < ClusterFormat::V7),
+    });
     let (virtual_servers_child, virtual_servers) =
         virtual_servers::child(system, top.child("virtual_servers"), store);
     let (limits, limits_child) = troupe_limits::actor(system, top.child("limits"), store, cluster.clone())?;

@@ -63,6 +63,8 @@ pub(super) fn build(
         store: ground.store.clone(),
         blobs: ground.blobs.clone(),
         cluster: cluster.clone(),
+        access: records.access.clone(),
+        is_open: config.edge.open,
         registry: registry.clone(),
         upstreams: upstreams.clone(),
         events: events.clone(),

@@ -8,6 +8,7 @@ mod inside;
 mod install;
 mod libraries;
 mod pasted;
+mod people;
 mod recipes;
 mod refusals;
 mod sandbox;

@@ -1,4 +1,4 @@
-//! What `server add` and `status` say about a server whose sharing nobody has chosen.
+//! What `server show` says about a server whose sharing nobody has chosen.
 
 use std::time::Duration;
 
@@ -7,22 +7,22 @@ use troupe_tests::{Node, eventually, parts};
 const PATIENCE: Duration = Duration::from_secs(60);
 
 #[tokio::test]
-async fn a_shared_process_that_asks_for_roots_is_named_until_sharing_is_chosen() {
+async fn a_shared_process_that_asks_for_roots_shows_that_until_sharing_is_chosen() {
     let node = Node::start().await;
     let folder = node.scratch().canonicalize().unwrap();
     let Some(filesystem) = parts::filesystem(&folder) else {
         return;
     };
-    let mut line = vec!["server", "add", "files", "--"];
-    line.extend(filesystem.iter().map(String::as_str));
-    let notes = node.cli(&line).await.stderr;
-    assert!(notes.contains("--sharing per_session"), "{notes}");
-    assert!(notes.contains("each window of `troupe connect`"), "{notes}");
-    assert!(notes.contains("with neither shares its user's"), "{notes}");
-    let advises = async || node.cli(&["status"]).await.ok().contains("--sharing per_session");
-    eventually("the advice", PATIENCE, async || advises().await.then_some(())).await;
+    node.add_server("files", &filesystem).await;
+    let show = async || node.cli(&["server", "show", "files"]).await.ok();
+    let shown = eventually("the request for roots", PATIENCE, async || {
+        Some(show().await).filter(|shown| shown.contains("asks for the client's roots"))
+    })
+    .await;
+    assert!(shown.contains("--sharing per_session"), "{shown}");
+    assert!(!node.cli(&["status"]).await.ok().contains("--sharing"));
     node.cli(&["server", "set", "files", "--sharing", "shared"])
         .await
         .ok();
-    assert!(!advises().await);
+    assert!(!show().await.contains("--sharing per_session"));
 }

@@ -41,6 +41,9 @@ pub fn assert_migrated(name: &str, shown: &Value, stored: &Value) {
             }
         }
     }
+    if stored["transport"]["type"] == "stdio" {
+        expected["has_personal_default"] = true.into();
+    }
     assert_eq!(shown, &expected, "{name}");
 }
 

@@ -16,7 +16,7 @@
   const PAGE_SIZE = 100;
   const SEARCH_PAUSE_MS = 250;
   /** Troupe sets these by itself. Exports have them. */
-  const INTERNAL_FIELD = /(^|\.)(has_agent_defaults|sharing_chosen|stays_with_files)$/;
+  const INTERNAL_FIELD = /(^|\.)(has_agent_defaults|has_personal_default|sharing_chosen|stays_with_files)$/;
   const audit = new Resource<Page<AuditEvent>>();
   const check = new Resource<AuditVerification>();
   let subject = $state("");

@@ -178,6 +178,7 @@ fn records_of(rules: &[AccessRule]) -> PolicyRecords {
         scope: KeyScope::default(),
         expires_at: None,
         is_self_made: false,
+        is_of_node: false,
         sees_claims: false,
         grant: None,
         consent: None,

@@ -150,6 +150,11 @@ impl CallGate {
         policy.is_none_or(|policy| policy.acts_for_admin(principal))
     }
 
+    /// What the policy answers; `None` without a policy.
+    pub fn ask_policy<T>(&self, question: impl FnOnce(&crate::Policy) -> T) -> Option<T> {
+        self.policy.get().map(|policy| question(&policy.load()))
+    }
+
     /// Whether the rules may admit others than administrators to the server, and the cluster knows such a user.
     pub fn is_shared(&self, server: &ServerName) -> bool {
         self.policy.get().is_some_and(|policy| {

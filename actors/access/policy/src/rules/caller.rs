@@ -40,6 +40,8 @@ pub struct KeyFacts {
     pub expires_at: Option<Timestamp>,
     /// Whether its user created the key, and so chose its name and role.
     pub is_self_made: bool,
+    /// Whether a node has created the key for its `admin.key`.
+    pub is_of_node: bool,
     /// Whether the key gains from its user's last claims. Keys of releases before 0.5 do not.
     pub sees_claims: bool,
     pub grant: Option<Grant>,

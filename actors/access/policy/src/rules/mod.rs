@@ -11,6 +11,7 @@
 //! - [`overview`]: who may use what: the matrix, expectations, and the impact of a whole setup; pure
 //! - [`server_callers`]: who may use one server; [`server_lists`]: what lists of the only servers leave their callers; pure
 //! - [`server_access`]: whom a server serves without an allow rule; pure
+//! - `people`: who is the node's administrator, and who is a further person; pure
 //! - [`asking`]: calls that require approval, and their approvers
 //! - [`after`]: rules that depend on what the caller has read
 //! - [`caller`]: a principal with its key, user and groups; [`pinned`]: callers that are named outside rules
@@ -34,6 +35,7 @@ mod explanation;
 pub(crate) mod handle;
 pub(crate) mod impact;
 mod overview;
+mod people;
 pub(crate) mod pinned;
 mod rule;
 pub(crate) mod server_access;

@@ -137,6 +137,7 @@ fn administrators_decide_once_no_named_approver_can() {
         consent: None,
         acts_for: None,
         sponsor: None,
+        is_of_node: false,
         sees_claims: true,
     });
     assert!(!decided_by_admin(&records));

@@ -376,7 +376,10 @@ impl ListReader {
             return Ok(own);
         }
         let is_private = upstreams.list_is_private(server, kind);
-        if is_private && !upstreams.starts_with_common_list(server, is_private, &client.on_behalf_of()) {
+        let caller = client.on_behalf_of();
+        if (is_private && !upstreams.starts_with_common_list(server, is_private, &caller))
+            || upstreams.is_administrators_list(server, kind, &items, &caller)
+        {
             // The list depends on the person, so one connection reads it for all of the person's windows.
             let person = OnBehalfOf {
                 window: None,

@@ -28,6 +28,7 @@ use troupe_outbound::{EraPolicy, UpstreamError};
 use troupe_policy::CallGate;
 use troupe_protocol::failure::Failure;
 use troupe_protocol::server::ServerName;
+use troupe_protocol::server::Sharing;
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::UpstreamInfo;
 use troupe_runtime::{AskError, Deadline, FastMap, Mailbox, SupervisorHandle, System};
@@ -246,6 +247,14 @@ impl UpstreamConnectionPool {
         connection_key.is_legacy
             && self.servers.has_one_process(name)
             && self.servers.era_policy(name) != EraPolicy::OfClient
+            && !(connection_key.identity.is_one_client() && self.separates_sessions(name))
+    }
+
+    /// Whether any person's windows and MCP sessions each have their own connection to the server.
+    pub fn separates_sessions(&self, name: &ServerName) -> bool {
+        let personal = self.servers.personal_process(name);
+        personal.map_or_else(|| self.servers.sharing(name), |personal| personal.sharing)
+            == Sharing::PerSession
     }
 
     /// Returns the connection with this key, unless its server is moving to another node. Creates it if necessary.

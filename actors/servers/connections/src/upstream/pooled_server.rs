@@ -64,7 +64,7 @@ use troupe_server_log::LogRing;
 mod activity;
 pub(in crate::upstream) mod busy;
 pub(super) mod circuit;
-mod config;
+pub(super) mod config;
 mod exposure;
 mod files;
 mod handshake;
@@ -209,7 +209,7 @@ impl PooledServer {
                 settings.stored_sessions.clone(),
             ),
             open_windows: Arc::clone(node.open_windows),
-            config: ServerConfig::new(node.servers, &name, transport),
+            config: ServerConfig::new(node.servers, &name, &connection_key.identity, transport),
             phase: AtomicPhase::default(),
             placement: ServerPlacement::new(node, address_of(&name, identity)),
             handshake: HandshakeState::default(),

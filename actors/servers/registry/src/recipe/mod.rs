@@ -2,7 +2,9 @@
 //!
 //! # Layout
 //! - here: that knowledge; `pasted`: for a command that a person has written; `installed`: for an entry of the catalogue
+//! - `default_sharing`: what further people get
 
+mod default_sharing;
 mod installed;
 mod pasted;
 
@@ -10,8 +12,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use serde::Deserialize;
-use troupe_protocol::server::ServerJson;
+use troupe_outbound::runner::PackageTool;
+use troupe_protocol::server::{Package, ServerJson};
 
+pub use default_sharing::DefaultSharing;
 pub use installed::{complete_request, keeps_data_over_upgrade, without_sandbox};
 pub(crate) use pasted::{PackageUse, RecipeNeeds};
 
@@ -26,6 +30,22 @@ struct RecipeDetails {
     data_inputs: Vec<DataInput>,
     /// Where systems have the program that an input names, by the input's name.
     usual_paths: BTreeMap<String, Vec<String>>,
+    /// The name of its installed program, if that is not the package's.
+    program: Option<String>,
+    /// Whether it keeps nothing between calls, so that one process serves all people.
+    is_stateless: bool,
+    people: PeopleDetails,
+}
+
+/// What keeps the processes of people apart, beside their homes and `data_inputs`.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct PeopleDetails {
+    /// See [`troupe_outbound::PersonalProcess`], also for the next field.
+    switches: Vec<String>,
+    withheld: Vec<String>,
+    /// Options and variables with which all processes would have the same state.
+    shared_with: Vec<String>,
 }
 
 /// An argument without which the server does not work in the sandbox. One with usual paths takes a value.
@@ -62,6 +82,16 @@ impl RecipeDetails {
     fn find_path(&self, input: &str) -> Option<&String> {
         let mut paths = self.usual_paths.get(input)?.iter();
         paths.find(|path| Path::new(path).exists())
+    }
+}
+
+/// Whether a tool means this package by the name.
+fn is_package(package: &Package, tool: PackageTool, name: &str) -> bool {
+    // PyPI does not tell these spellings apart (PEP 503).
+    let normal = |name: &str| name.to_ascii_lowercase().replace(['_', '.'], "-");
+    match tool {
+        PackageTool::Npm => package.registry_type == "npm" && package.identifier == name,
+        PackageTool::Uv => package.registry_type == "pypi" && normal(&package.identifier) == normal(name),
     }
 }
 

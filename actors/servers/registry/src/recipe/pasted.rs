@@ -8,7 +8,7 @@ use troupe_outbound::runner::{PackageRunner, PackageTool};
 use troupe_protocol::server::recipe::InputPermission;
 use troupe_protocol::server::{ClearText, Package, Sandbox, ServerJson, Sharing};
 
-use super::{RecipeDetails, has_option, value_of};
+use super::{RecipeDetails, has_option, is_package, value_of};
 use crate::draft::missing::input_name;
 
 /// Options of npx and uvx that do not change where a package comes from.
@@ -93,7 +93,8 @@ impl PackageUse {
             return None;
         }
         let (manifest, package) = recipes.iter().find_map(|manifest| {
-            let package = manifest.packages.iter().find(|package| self.runs(package))?;
+            let mut packages = manifest.packages.iter();
+            let package = packages.find(|package| is_package(package, self.tool, &self.name))?;
             Some((manifest, package))
         })?;
         let recipe = manifest.recipe()?;
@@ -126,17 +127,6 @@ impl PackageUse {
             }
         }
         Some(needs)
-    }
-
-    fn runs(&self, package: &Package) -> bool {
-        // PyPI does not tell these spellings apart (PEP 503).
-        let normal = |name: &str| name.to_ascii_lowercase().replace(['_', '.'], "-");
-        match self.tool {
-            PackageTool::Npm => package.registry_type == "npm" && package.identifier == self.name,
-            PackageTool::Uv => {
-                package.registry_type == "pypi" && normal(&package.identifier) == normal(&self.name)
-            }
-        }
     }
 
     fn has(&self, option_or_variable: &str) -> bool {

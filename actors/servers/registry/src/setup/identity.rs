@@ -208,6 +208,7 @@ impl RegistryDraft {
             let displaced = summary_of(DeletionReason::Superseded, &record);
             record.created_at = registered_at;
             record.operation.has_agent_defaults = offer.has_agent_defaults;
+            record.operation.has_personal_default &= offer.has_personal_default;
             if offer.folder.is_some() {
                 self.dependents
                     .soft_delete(displaced, Vec::new())

@@ -1,5 +1,7 @@
 //! Gives a server of an earlier format the defaults of a new one. Pure. `troupe_placement` decides when, and on which node.
 
+use std::sync::Arc;
+
 use troupe_outbound::ConnectOptions;
 use troupe_protocol::server::Sharing;
 use troupe_protocol::time::Timestamp;
@@ -8,25 +10,49 @@ use super::{RegistryChange, request_restart, updated};
 use crate::placement;
 use crate::record::ServerRecord;
 
+/// What people have at a server, and must not lose sight of.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct UseSoFar {
+    /// Whether a person has a session that all of this person's clients continue.
+    pub has_sessions_of_people: bool,
+    /// Whether the shared process may have kept files for others than the node's administrator.
+    pub may_have_files_of_people: bool,
+}
+
 /// An empty change for a server that has today's defaults.
-pub(crate) fn migrate(stored: &ServerRecord, has_sessions_of_people: bool, now: Timestamp) -> RegistryChange {
-    if !stored.operation.awaits_migration() {
+pub(crate) fn migrate(stored: &ServerRecord, use_so_far: UseSoFar, now: Timestamp) -> RegistryChange {
+    if !stored.operation.awaits_migration() && !stored.operation.awaits_personal_default() {
         return RegistryChange::default();
     }
     let mut record = stored.clone();
     let operation = &mut record.operation;
-    placement::follow_transport(operation, None);
-    let is_chosen = operation.sharing_chosen == Some(true) || !operation.sharing.is_shared();
-    operation.sharing_chosen = Some(is_chosen);
-    // By default, each window would leave its user's session, and what the server keeps in it.
-    if operation.has_session_per_window() && has_sessions_of_people {
-        operation.sharing = Sharing::PerPrincipal;
+    if operation.awaits_migration() {
+        placement::follow_transport(operation, None);
+        let is_chosen = operation.sharing_chosen == Some(true) || !operation.sharing.is_shared();
+        operation.sharing_chosen = Some(is_chosen);
+        // By default, each window would leave its user's session, and what the server keeps in it.
+        if operation.has_session_per_window() && use_so_far.has_sessions_of_people {
+            operation.sharing = Sharing::PerPrincipal;
+            operation.sharing_chosen = Some(true);
+        }
+        if ConnectOptions::of(operation) != ConnectOptions::of(&stored.operation) {
+            request_restart(operation, now);
+        }
+    }
+    operation.has_personal_default = operation.is_process();
+    if operation.leaves_sharing_open() && use_so_far.may_have_files_of_people {
         operation.sharing_chosen = Some(true);
     }
-    if ConnectOptions::of(operation) != ConnectOptions::of(&stored.operation) {
-        request_restart(operation, now);
-    }
     updated(record, now)
+}
+
+/// For a change beside nodes of format 6. Its commands get that default by the migration, which knows who has used them by then.
+pub(crate) fn withhold_personal_default(change: &mut RegistryChange) {
+    for record in &mut change.puts {
+        if record.operation.has_personal_default {
+            Arc::make_mut(record).operation.has_personal_default = false;
+        }
+    }
 }
 
 #[cfg(test)]
@@ -57,11 +83,16 @@ mod tests {
     /// Checks the migrated settings, and that a second migration changes nothing. Returns whether the server restarts.
     fn assert_migrates(transport: &Value, stored: Value, has_sessions: bool, mut expected: Value) -> bool {
         let now = Timestamp::from_unix_ms(NOW_MS);
-        let change = migrate(&record(transport, stored), has_sessions, now);
-        assert!(migrate(&change.puts[0], has_sessions, now).is_empty());
+        let use_so_far = UseSoFar {
+            has_sessions_of_people: has_sessions,
+            ..UseSoFar::default()
+        };
+        let change = migrate(&record(transport, stored), use_so_far, now);
+        assert!(migrate(&change.puts[0], use_so_far, now).is_empty());
         let mut operation = change.puts[0].operation.clone();
         let restarts = operation.restarted_at.take().is_some();
         expected["has_agent_defaults"] = true.into();
+        expected["has_personal_default"] = (transport["type"] == "stdio").into();
         let expected = record(transport, expected).operation;
         assert_eq!(to_value(operation).unwrap(), to_value(expected).unwrap());
         restarts
@@ -97,6 +128,27 @@ mod tests {
                 true,
                 with(generation)
             ));
+        }
+    }
+
+    #[test]
+    fn a_command_of_format_6_stays_shared_only_for_the_files_of_people() {
+        let command = json!({ "type": "stdio", "command": "shop" });
+        let stored = record(
+            &command,
+            json!({ "sharing_chosen": false, "has_agent_defaults": true }),
+        );
+        for may_have_files_of_people in [false, true] {
+            let use_so_far = UseSoFar {
+                may_have_files_of_people,
+                ..UseSoFar::default()
+            };
+            let mut change = migrate(&stored, use_so_far, Timestamp::from_unix_ms(NOW_MS));
+            let operation = &change.puts[0].operation;
+            assert!(!operation.awaits_personal_default() && operation.restarted_at.is_none());
+            assert_eq!(operation.leaves_sharing_open(), !may_have_files_of_people);
+            withhold_personal_default(&mut change);
+            assert!(change.puts[0].operation.awaits_personal_default());
         }
     }
 }

@@ -2,8 +2,9 @@
 
 use troupe_outbound::EraPolicy;
 use troupe_protocol::api::{Remedy, RemedyAction, Severity, Warning, WarningCode, WarningScope};
-use troupe_protocol::server::{Audience, Operation, ServerName};
+use troupe_protocol::server::{Audience, Operation, ServerName, Sharing};
 use troupe_protocol::upstream::UpstreamState;
+use troupe_registry::recipe::DefaultSharing;
 
 use crate::state::ApiState;
 use troupe_protocol::mcp::Era;
@@ -12,36 +13,13 @@ use troupe_protocol::mcp::Era;
 const ADVISED_MAX: usize = 20;
 
 /// The effect of a default, and the options that change it.
-#[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct SharingNote {
-    pub effect: &'static str,
+    pub effect: String,
     pub advice: &'static str,
 }
 
-const ONE_PROCESS: SharingNote = SharingNote {
-    effect: "all clients and users share the process, and what it keeps open. It gets neither a client's roots nor its \
-             working folder",
-    advice: "to give each window of `troupe connect` and each MCP session its own process, set --sharing per_session \
-             (a client with neither shares its user's)",
-};
-const NEEDS_MODERN: SharingNote = SharingNote {
-    effect: "a call has failed because the shared process uses the legacy generation of MCP",
-    advice: "if its tools return `input_required`, set --generation modern; to keep it as it is, --generation legacy",
-};
-const HAS_TASKS: SharingNote = SharingNote {
-    effect: "all users share the process, which uses the legacy generation of MCP and so lacks its tasks of 2026-07-28",
-    advice: "for these, set --generation modern; if it keeps no state, --stateless",
-};
-const NO_ROOTS: SharingNote = SharingNote {
-    effect: "the process asks for the client's roots, but gets none: all clients and users share it",
-    advice: "nothing is needed if its arguments name its folders. To give each window of `troupe connect` and each MCP \
-             session its own process with its roots, set --sharing per_session (a client with neither shares its user's, \
-             without roots); to keep one process, --sharing shared",
-};
-const WINDOW_SESSIONS: SharingNote = SharingNote {
-    effect: "each user gets a separate session, and so does each window of `troupe connect`",
-    advice: "for one session per user, set --sharing per_principal; to share one session, --sharing shared",
-};
+const WINDOW_ADVICE: &str = "to give each window of `troupe connect` and each MCP session its own process with its roots, set \
+                             --sharing per_session (a client with neither shares its user's); to share one process, --sharing shared";
 
 pub(crate) fn note(state: &ApiState, name: &ServerName, operation: &Operation) -> Option<SharingNote> {
     if operation.sharing_chosen == Some(true)
@@ -52,20 +30,45 @@ pub(crate) fn note(state: &ApiState, name: &ServerName, operation: &Operation) -
         return None;
     }
     if !operation.is_process() {
-        return state
-            .upstreams
-            .issues_session_ids(name)
-            .then_some(WINDOW_SESSIONS);
+        return state.upstreams.issues_session_ids(name).then(|| SharingNote {
+            effect: "each user gets a separate session, and so does each window of `troupe connect`".to_owned(),
+            advice: "for one session per user, set --sharing per_principal; to share one session, --sharing shared",
+        });
     }
-    let info = state.upstreams.info(name);
-    let lacks_tasks = info
-        .as_ref()
-        .is_some_and(|info| info.era == Era::Legacy && info.has_task_extension());
-    Some(match EraPolicy::of(operation) {
-        _ if info.as_ref().is_some_and(|info| info.process.asks_for_roots) => NO_ROOTS,
-        EraPolicy::LegacyFirst if lacks_tasks => HAS_TASKS,
-        _ => ONE_PROCESS,
-    })
+    let mut effect = describe_processes(state.registry.default_sharing(name));
+    let mut advice = WINDOW_ADVICE;
+    if let Some(info) = state.upstreams.info(name) {
+        let lacks_tasks = info.era == Era::Legacy && info.has_task_extension();
+        if info.process.asks_for_roots {
+            effect.push_str(". The process asks for the client's roots, but gets none");
+        } else if lacks_tasks && EraPolicy::of(operation) == EraPolicy::LegacyFirst {
+            effect.push_str(
+                ". The process uses the legacy generation of MCP and so lacks its tasks of 2026-07-28",
+            );
+            advice = "for these, set --generation modern; if it keeps no state, --stateless";
+        }
+    }
+    Some(SharingNote { effect, advice })
+}
+
+fn describe_processes(sharing: Option<DefaultSharing>) -> String {
+    match sharing {
+        Some(DefaultSharing::PerPerson { process, .. }) if process.sharing == Sharing::PerSession => {
+            "each user has their own files, and a process for each window".to_owned()
+        }
+        Some(DefaultSharing::PerPerson { .. }) => "each person has their own process and files".to_owned(),
+        Some(DefaultSharing::NamedData { named_by }) => {
+            format!("all people share one process and its data, because its {named_by} names that data")
+        }
+        Some(DefaultSharing::Stateless) | None => "all people share one process".to_owned(),
+    }
+}
+
+/// For an administrator who lets others call a server whose people get no process of their own, although no option says so.
+pub(crate) fn warning_on_rule(state: &ApiState, server: &str) -> Option<String> {
+    let sharing = state.registry.default_sharing(&ServerName::new(server).ok()?);
+    matches!(sharing, Some(DefaultSharing::NamedData { .. }))
+        .then(|| format!("at {server}, {}", describe_processes(sharing)))
 }
 
 /// Whether a call has failed in a generation that nobody has chosen.
@@ -100,14 +103,11 @@ pub(crate) fn advice(state: &ApiState) -> Vec<Warning> {
                 .with_subject(name)
                 .with_remedy(Remedy::new(RemedyAction::EditServer, "Edit server", advice))
         };
-        if let Some(note @ NO_ROOTS) = note(state, &entry.name, &entry.operation) {
-            advice.push(warning(WarningCode::SharingNotChosen, note.effect, note.advice));
-        }
         if needs_modern(state, &entry.name, &entry.operation) {
             advice.push(warning(
                 WarningCode::GenerationNotChosen,
-                NEEDS_MODERN.effect,
-                NEEDS_MODERN.advice,
+                "a call has failed because the shared process uses the legacy generation of MCP",
+                "if its tools return `input_required`, set --generation modern; to keep it as it is, --generation legacy",
             ));
         }
         if let Some(chosen) = missing_generation(state, &entry.name, &entry.operation) {

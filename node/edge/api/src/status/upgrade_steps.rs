@@ -35,6 +35,11 @@ pub(super) async fn list_upgrade_steps(State(state): State<ApiState>, _: Caller)
             &|_| true,
         ),
         step(
+            "these commands may have kept files for their users, so they get `--sharing shared` instead of a process for each \
+             person; add `sharing = \"shared\"` to their tables in setup files",
+            &|entry| state.placement.will_stay_shared(entry),
+        ),
+        step(
             "all users share one session at these servers, and each will get a separate one; to keep one, run `troupe \
              server set NAME --sharing shared`",
             &|entry| entry.operation.has_unchosen_shared_session(),

@@ -4,18 +4,24 @@
 use std::fs;
 
 use serde_json::json;
-use troupe_tests::NodeOptions;
+use tempfile::TempDir;
+use troupe_tests::{Node, NodeOptions};
 
 use super::super::confinement::{share, with_landlock_alone, with_namespaces};
 use super::super::printed;
+use super::cases::Case;
+use super::fixtures::Fixtures;
 use super::pasted::readme_entry;
 use super::{case_of, node_for, take_step};
 
 /// The settings of npm and uv, which may name a mirror.
 const TOOL_SETTINGS: [&str; 2] = [".npmrc", ".config/uv/uv.toml"];
 
-async fn assert_works(name: &str, runner: Vec<String>) {
-    let case = case_of(name);
+/// A node whose home is empty but for its data folder. `None` if this machine lacks a part.
+pub(super) async fn node_in_empty_home(
+    case: &Case,
+    runner: Vec<String>,
+) -> Option<(Node, Fixtures, TempDir)> {
     let home = tempfile::tempdir().unwrap();
     for file in TOOL_SETTINGS {
         if let Ok(text) = fs::read(std::env::home_dir().unwrap().join(file)) {
@@ -29,10 +35,13 @@ async fn assert_works(name: &str, runner: Vec<String>) {
         .runner([runner, in_home.into()].concat())
         .environment("HOME", home.path().to_str().unwrap())
         .data(home.path().join(".local/share/troupe"));
-    let Some((node, fixtures)) = node_for(case, options).await else {
-        return;
-    };
-    let mut entry = readme_entry(case.name, &fixtures);
+    let (node, fixtures) = node_for(case, options).await?;
+    Some((node, fixtures, home))
+}
+
+/// Imports the form of a recipe's README.
+pub(super) async fn paste(node: &Node, name: &str, options: &str, fixtures: &Fixtures) {
+    let mut entry = readme_entry(name, fixtures);
     if name == "playwright" {
         // The machine has no display, and no Chrome at its usual place.
         let options = fixtures.fill("--headless --no-sandbox --executable-path {chromium}");
@@ -42,8 +51,20 @@ async fn assert_works(name: &str, runner: Vec<String>) {
             .extend(options.split(' ').map(|word| json!(word)));
     }
     let file = node.scratch().join("mcp.json");
-    fs::write(&file, json!({ "mcpServers": { case.name: entry } }).to_string()).unwrap();
-    printed(&node, &format!("server import {}", file.display())).await;
+    fs::write(&file, json!({ "mcpServers": { name: entry } }).to_string()).unwrap();
+    printed(
+        node,
+        format!("server import {} {options}", file.display()).trim_end(),
+    )
+    .await;
+}
+
+async fn assert_works(name: &str, runner: Vec<String>) {
+    let case = case_of(name);
+    let Some((node, fixtures, _home)) = node_in_empty_home(case, runner).await else {
+        return;
+    };
+    paste(&node, case.name, "", &fixtures).await;
     share(&node, case.name).await;
     printed(&node, &format!("server enable {} --wait 5m", case.name)).await;
     for step in case.steps {

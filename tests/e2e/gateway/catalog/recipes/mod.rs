@@ -6,6 +6,7 @@
 //! - here: the tests; `cases`: the inputs and calls of each recipe; `fixtures`: the files and listeners that they name
 //! - `ageing`: older versions of real servers, and newer tools; `pasted`: the same packages as their READMEs configure them
 //! - `confined`: these forms without a sandbox, in an empty home
+//! - `people`: the notes and logins of several people
 //! - `browser`: a browser's files, and its page as the screen
 
 mod ageing;
@@ -14,6 +15,7 @@ mod cases;
 mod confined;
 mod fixtures;
 mod pasted;
+mod people;
 
 use std::collections::BTreeSet;
 use std::fs;

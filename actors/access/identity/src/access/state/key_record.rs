@@ -77,6 +77,7 @@ impl KeyRecord {
             scope: self.scope.clone(),
             expires_at: self.expires_at,
             is_self_made: self.is_self_made,
+            is_of_node: self.role == Role::Admin && self.created_by == Principal::node().name,
             sees_claims: self.sees_claims,
             grant: self.grant.clone(),
             consent: self.consent.clone(),

@@ -7,7 +7,7 @@ use troupe_adapters::grpc::{self, GrpcServer};
 use troupe_adapters::openapi::{Document, OpenApiAccess, OpenApiServer};
 use troupe_outbound::UpstreamError;
 use troupe_outbound::{BuiltinServer, caller_name, http_client};
-use troupe_protocol::failure::Failure;
+use troupe_protocol::failure::{Failure, FailureRemedy};
 use troupe_protocol::mcp::{Era, method};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::upstream::UpstreamInfo;
@@ -188,10 +188,24 @@ async fn connect_once(
     connected.map_err(|failure| match failure {
         ConnectFailure::Other(failure) => {
             let log = &dependencies.log;
-            failure.with_remedy(start_remedy(log)).redacted(log).into()
+            let failure = failure.with_remedy(start_remedy(log));
+            failure
+                .with_remedy(sharing_remedy(dependencies))
+                .redacted(log)
+                .into()
         }
         not_found @ ConnectFailure::CommandNotFound { .. } => not_found,
     })
+}
+
+/// A person's process starts only after the shared one has, so the difference between them is the likely cause.
+fn sharing_remedy(dependencies: &ConnectionDependencies) -> Option<FailureRemedy> {
+    dependencies.options.personal.as_ref()?;
+    let server = dependencies.calls.server();
+    Some(FailureRemedy::advice(format!(
+        "Each person has their own process and home folder. If the server cannot run twice, or needs the node's home, an \
+         administrator can run `troupe server set {server} --sharing shared`"
+    )))
 }
 
 async fn connect_in_either_era(

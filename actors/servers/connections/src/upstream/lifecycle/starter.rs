@@ -8,7 +8,7 @@ use futures::StreamExt;
 use futures::future::join_all;
 use tokio::time::Instant;
 use troupe_cluster::{ActorLocation, NoOwnerReason};
-use troupe_outbound::UpstreamError;
+use troupe_outbound::{ConnectOptions, UpstreamError};
 use troupe_protocol::error::Code;
 use troupe_protocol::failure::Failure;
 use troupe_protocol::server::{Audience, ServerName, Transport};
@@ -23,6 +23,7 @@ use crate::upstream::pool::UpstreamConnectionPool;
 use crate::upstream::pool::list_news::keep_lists;
 use crate::upstream::pool::messages::StarterMessage;
 use crate::upstream::pool::sessions::remove_unused;
+use crate::upstream::pooled_server::config::ServerConfig;
 use crate::upstream::pooled_server::messages::UpstreamMessage;
 use crate::upstream::pooled_server::session_use::SessionEnd;
 use crate::upstream::pooled_server::{ConnectionState, PooledServer};
@@ -332,12 +333,20 @@ impl ConnectionStarter {
         let is_surplus = self
             .connection_pool
             .is_surplus(name, &pooled_server.connection_key);
-        if is_surplus || pooled_server.is_personal != self.connection_pool.is_personal(name) {
+        let has_other_home =
+            pooled_server.config.options.lock().personal != self.options_for(pooled_server).personal;
+        if is_surplus || has_other_home || pooled_server.is_personal != self.connection_pool.is_personal(name)
+        {
             // The next call creates the connections that the entry now requires.
             return Err(UpstreamError::Stopped(name.clone()));
         }
         self.check_owner(name, &pooled_server.connection_key.identity, &transport)?;
         Ok(transport)
+    }
+
+    fn options_for(&self, pooled_server: &PooledServer) -> ConnectOptions {
+        let identity = &pooled_server.connection_key.identity;
+        ServerConfig::options_for(&*self.connection_pool.servers, &pooled_server.name, identity)
     }
 
     /// Updates one connection to the server's entry, which has this transport.
@@ -348,7 +357,7 @@ impl ConnectionStarter {
         let is_restart_due = pooled_server
             .config
             .is_restart_due(self.connection_pool.restarted_at(name));
-        *pooled_server.config.options.lock() = self.connection_pool.servers.connect_options(name);
+        *pooled_server.config.options.lock() = self.options_for(pooled_server);
         let mut current = pooled_server.config.transport.lock();
         // Set at once: the same change may be reported twice, but must restart the server once.
         if is_restart_due || *current != *transport {

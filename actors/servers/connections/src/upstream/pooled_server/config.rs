@@ -6,6 +6,7 @@ use parking_lot::Mutex;
 use troupe_protocol::server::{ServerName, Transport};
 use troupe_protocol::time::Timestamp;
 
+use crate::upstream::connection_key::ConnectionIdentity;
 use crate::upstream::transport::endpoint::is_process;
 use troupe_outbound::ConnectOptions;
 
@@ -24,14 +25,36 @@ pub(in crate::upstream) struct ServerConfig {
 }
 
 impl ServerConfig {
-    pub fn new(servers: &dyn ServerSource, name: &ServerName, transport: Transport) -> Self {
+    pub fn new(
+        servers: &dyn ServerSource,
+        name: &ServerName,
+        identity: &ConnectionIdentity,
+        transport: Transport,
+    ) -> Self {
         Self {
             transport: Mutex::new(transport),
-            options: Mutex::new(servers.connect_options(name)),
+            options: Mutex::new(Self::options_for(servers, name, identity)),
             start_timeout: Mutex::new(servers.start_timeout(name)),
             restarted_at: Mutex::new(servers.find(name).and_then(|server| server.restarted_at)),
             secrets_in_use: Mutex::default(),
         }
+    }
+
+    /// The options that the server's entry gives a connection with this identity.
+    pub fn options_for(
+        servers: &dyn ServerSource,
+        name: &ServerName,
+        identity: &ConnectionIdentity,
+    ) -> ConnectOptions {
+        let mut options = servers.connect_options(name);
+        if !identity.is_shared() {
+            options.personal = servers.personal_process(name);
+        }
+        if options.personal.is_some() && identity.is_one_client() {
+            options.has_one_process = false;
+            options.declares_roots = false;
+        }
+        options
     }
 
     /// Whether Troupe implements the server from an OpenAPI document or gRPC descriptors.

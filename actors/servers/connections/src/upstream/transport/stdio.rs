@@ -36,14 +36,18 @@ use crate::upstream::failure::TransportFailure;
 use crate::upstream::in_flight::questions::AnswerTo;
 use crate::upstream::processes::ServerProcesses;
 use lines::{Line, LineDecoder};
+use private_folder::PrivateFolder;
 use sandboxed::{Confinement, InstallConfirmation};
+use spawn::ProcessSurroundings;
 
 mod lines;
 pub(in crate::upstream) mod preparation;
+mod private_folder;
 pub(in crate::upstream) mod sandboxed;
+mod spawn;
 
 use troupe_processes::CommandLine;
-use troupe_processes::confined::{self, SecretExposure, SecretProtection};
+use troupe_processes::confined::{SecretExposure, SecretProtection};
 use troupe_processes::process::{GroupSignal, Pipes, ProcessTree, SpawnError, input_read};
 use troupe_processes::single_process::{ProcessPermit, RunningProcess};
 
@@ -129,18 +133,12 @@ impl StdioLink {
             env,
             bundle,
         };
-        let mut confinement = None;
-        let (mut tree, pipes, protection) = match &dependencies.options.sandbox {
-            Some(allowed) => {
-                let (tree, pipes, held) = Box::pin(sandboxed::spawn(&line, allowed, dependencies)).await?;
-                confinement = Some(held);
-                (tree, pipes, SecretProtection::default())
-            }
-            None => {
-                let files = settings.server_files.as_deref();
-                Box::pin(confined::start(server, &line, dependencies.callers, files)).await?
-            }
-        };
+        let (mut tree, pipes, surroundings) = Box::pin(spawn::spawn(&line, dependencies)).await?;
+        let ProcessSurroundings {
+            confinement,
+            protection,
+            private,
+        } = surroundings;
         if let Some(restriction) = protection.home_restriction() {
             connection_context.log.note(&restriction);
         }
@@ -172,6 +170,7 @@ impl StdioLink {
             permit: permit.clone(),
             confinement,
             protection,
+            _private: private,
             _of_server: of_server,
             _running: running,
         };
@@ -325,6 +324,7 @@ struct ProcessIo {
     permit: ProcessPermit,
     confinement: Option<Confinement>,
     protection: SecretProtection,
+    _private: Option<PrivateFolder>,
     /// Dropped last, after the process has ended.
     _of_server: Option<(RunningProcess, Arc<ServerProcesses>)>,
     _running: RunningProcess,

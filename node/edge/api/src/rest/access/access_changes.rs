@@ -27,6 +27,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::state::ApiState;
 use crate::status::findings::ChangeWarnings;
+use crate::status::sharing;
 
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
@@ -269,6 +270,11 @@ fn check_for_mistakes(
     } else {
         [].iter()
     };
+    warnings.extend(
+        allowed
+            .clone()
+            .filter_map(|name| sharing::warning_on_rule(state, name)),
+    );
     for server in allowed.filter_map(|name| state.virtual_servers.get(name)) {
         let name = &server.name;
         if state.registry.load().entry(name.as_str()).is_some() {

@@ -130,7 +130,7 @@ pub(super) async fn detail_of(
         }
         if let Some(note) = sharing::note(state, name, &detail.operation) {
             detail.sharing_note = Some(format!("{}; {}", note.effect, note.advice));
-            detail.sharing_effect = Some(note.effect.to_owned());
+            detail.sharing_effect = Some(note.effect);
         }
         // As in the console, nodes are shown to operators.
         if caller.principal.may(Role::Operator) {

@@ -189,9 +189,16 @@ impl UpstreamsHandle {
         kind: ListKind,
         deadline: Deadline,
     ) -> Result<Arc<Vec<Descriptor>>, UpstreamError> {
-        match self.list_of_account(server, principal, kind, deadline).await? {
-            Some(items) => Ok(items),
-            None => self.get(server, deadline).await?.list(kind, deadline).await,
+        if let Some(items) = self.list_of_account(server, principal, kind, deadline).await? {
+            return Ok(items);
         }
+        let upstream = self.get(server, deadline).await?;
+        let items = upstream.list(kind, deadline).await?;
+        let caller = OnBehalfOf::principal(principal);
+        if !self.is_administrators_list(server, kind, &items, &caller) {
+            return Ok(items);
+        }
+        let own = self.for_clients(upstream, &caller, deadline).await?;
+        own.list(kind, deadline).await
     }
 }

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use troupe_protocol::server::Sharing;
 use troupe_runtime::Deadline;
 
 use super::UpstreamsHandle;
@@ -47,7 +46,7 @@ impl UpstreamsHandle {
         let remotes = connection_pool.remotes.load_full();
         let may_have_some = remotes
             .values()
-            .filter(|remote| connection_pool.servers.sharing(&remote.name) == Sharing::PerSession);
+            .filter(|remote| connection_pool.separates_sessions(&remote.name));
         let telling = may_have_some.map(|remote| {
             let within = Deadline::within(HEARD_TIMEOUT);
             remote.announce_session_change(identity.clone(), news, within)

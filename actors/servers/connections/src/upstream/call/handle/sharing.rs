@@ -1,12 +1,16 @@
 //! Chooses the connection of a caller: that of everybody, of its person, or its own.
 
-use troupe_outbound::UpstreamError;
-use troupe_protocol::mcp::{Era, Profile};
+use std::sync::Arc;
+
+use troupe_outbound::{PersonalProcess, UpstreamError};
+use troupe_protocol::mcp::{Descriptor, Era, ListKind, Profile};
 use troupe_protocol::server::{ServerName, Sharing};
 use troupe_runtime::{Deadline, boxed};
 
 use super::{CallTarget, UpstreamHandle, UpstreamsHandle};
-use crate::upstream::connection_key::{ConnectionIdentity, ConnectionKey, OnBehalfOf};
+use crate::upstream::connection_key::{
+    ConnectionIdentity, ConnectionKey, ConnectionOwner, FOR_LISTS, OnBehalfOf,
+};
 use crate::upstream::session::NamedClient;
 
 impl UpstreamsHandle {
@@ -47,7 +51,43 @@ impl UpstreamsHandle {
         Ok(UpstreamHandle { target })
     }
 
-    /// Whether the server is a process that all callers share.
+    /// What this caller gets instead of the shared process of a command whose sharing is not chosen.
+    fn personal_process_of(
+        &self,
+        name: &ServerName,
+        owner: ConnectionOwner<'_>,
+    ) -> Option<Arc<PersonalProcess>> {
+        let is_administrator = self.gate().ask_policy(|policy| match owner {
+            ConnectionOwner::Principal(principal) => policy.is_node_administrator(principal),
+            ConnectionOwner::Identity(identity) => {
+                identity == FOR_LISTS || policy.is_identity_of_node_administrator(identity)
+            }
+        });
+        if is_administrator == Some(true) {
+            return None;
+        }
+        self.connection_pool.servers.personal_process(name)
+    }
+
+    /// Whether the caller must not get this list of the shared process. That process has the administrator's data, which its
+    /// resources can name. A list that is empty and never changes is not worth the start of the caller's own process.
+    pub fn is_administrators_list(
+        &self,
+        name: &ServerName,
+        kind: ListKind,
+        shared: &[Descriptor],
+        caller: &OnBehalfOf<'_>,
+    ) -> bool {
+        let may_change = || {
+            let info = self.info(name);
+            info.is_none_or(|info| info.capabilities["resources"]["listChanged"] == true)
+        };
+        kind == ListKind::Resources
+            && self.personal_process_of(name, caller.owner).is_some()
+            && (!shared.is_empty() || may_change())
+    }
+
+    /// Whether the server is a command without processes for each account, user or window, other than by default.
     pub fn is_shared_process(&self, name: &ServerName) -> bool {
         let pool = &self.connection_pool;
         pool.is_placed(name) && !pool.is_personal(name) && pool.servers.sharing(name) == Sharing::Shared
@@ -103,6 +143,9 @@ impl UpstreamsHandle {
     ) -> ConnectionIdentity {
         let pool = &self.connection_pool;
         let name = upstream.name();
+        if let Some(personal) = self.personal_process_of(name, caller.owner) {
+            return ConnectionIdentity::of(personal.sharing, caller);
+        }
         let mut sharing = pool.servers.sharing(name);
         // Before the migration, nodes of format 6 give such a session its own process, also in a window.
         if sharing == Sharing::PerSession

@@ -71,6 +71,12 @@ impl UpstreamLists<'_> {
             }
         }
         let shared = stored.get(&shared_key).await?;
+        if self
+            .upstreams
+            .is_administrators_list(server, kind, &shared.items, caller)
+        {
+            return stored.get(&own_key).await;
+        }
         if shared.is_private
             && !pool.servers.sharing(server).is_shared()
             && !self

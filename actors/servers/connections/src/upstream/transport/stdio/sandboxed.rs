@@ -21,6 +21,7 @@ use troupe_protocol::server::{InstalledPackage, Operation, Sandbox, ServerName};
 use troupe_registry::{package_locks, server_data};
 use troupe_sandbox::{LaunchRequest, RunningSandbox};
 
+use super::private_folder::PrivateFolder;
 use crate::upstream::transport::dependencies::ConnectionDependencies;
 use crate::upstream::transport::endpoint::UpstreamSettings;
 pub(in crate::upstream) use test_run::TestRun;
@@ -40,7 +41,6 @@ const NO_FOLDER: &str = "this node has no folder for sandboxes";
 pub(super) struct Confinement {
     pub running: RunningSandbox,
     package: Option<InstalledFiles>,
-    _temporary: Option<TemporaryFolder>,
     _scratch: TemporaryFolder,
 }
 
@@ -53,37 +53,29 @@ impl Confinement {
 pub(super) async fn spawn(
     line: &CommandLine<'_>,
     allowed: &Sandbox,
+    private: Option<&PrivateFolder>,
     dependencies: &ConnectionDependencies,
 ) -> Result<(ProcessTree, Pipes, Confinement), SpawnError> {
     let refused = |reason: String| SpawnError::Sandbox(reason);
     let files = dependencies.settings.server_files.as_deref();
-    let files = files.ok_or_else(|| refused(NO_FOLDER.to_owned()))?;
+    let (files, private) = files.zip(private).ok_or_else(|| refused(NO_FOLDER.to_owned()))?;
     // Before the download, which would be in vain.
     check_hides_no_data(line).map_err(refused)?;
     check_hosts(files, allowed).await?;
     let folder = files.of(dependencies.calls.server());
     let kept = dependencies.options.file_persistence;
-    let home = match (kept, &dependencies.identity) {
-        (FilePersistence::All { registered_at }, user) if user.keeps_home() => {
-            let user = user.home_owner();
-            Some(folder.join(format!("homes/{}-{user}", registered_at.unix_ms())))
-        }
-        _ => None,
-    };
+    let temporary = private.temporary.as_ref();
     // A copy for each account or client would fill the disk.
     let is_trial = !matches!(kept, FilePersistence::All { .. });
-    let may_copy_package = is_trial || (home.is_some() && dependencies.identity.digest().is_none());
-    let temporary = home.is_none().then(|| files.temporary()).transpose();
-    let temporary =
-        temporary.map_err(|error| refused(format!("cannot create a temporary folder: {error}")))?;
-    let scratch = temporary.as_ref().map_or(&folder, |temporary| &temporary.0);
+    let may_copy_package = is_trial || dependencies.identity.is_shared();
+    let scratch = temporary.map_or(&folder, |temporary| &temporary.0);
 
     let mut request = LaunchRequest {
         program: process::find(line.command, line.cwd, line.env)?,
         args: line.args.to_vec(),
         cwd: line.cwd.map(PathBuf::from),
         env: for_sandbox(false),
-        private: home.unwrap_or_else(|| scratch.join("private")),
+        private: private.path.clone(),
         provided: certificate_files(),
         may_copy_package,
         allowed: allowed.clone(),
@@ -152,7 +144,6 @@ pub(super) async fn spawn(
     let confinement = Confinement {
         running,
         package,
-        _temporary: temporary,
         _scratch: scratch,
     };
     Ok((tree, pipes, confinement))

@@ -1,0 +1,213 @@
+//! By default, each person has their own process of a command, with their own files.
+
+use std::fs;
+use std::path::PathBuf;
+
+use serde_json::{Value, json};
+use troupe_tests::mcp::{self, Era};
+use troupe_tests::{Api, Cluster, Node, NodeOptions, eventually, parts};
+
+use super::confinement::{with_landlock_alone, with_namespaces};
+use super::{PATIENCE, assert_has, outcome, printed, reaching, run};
+
+/// A user with a key.
+pub(super) struct Person {
+    pub api: Api,
+    key: String,
+}
+
+impl Person {
+    pub async fn add(node: &Node, name: &str) -> Self {
+        printed(node, &format!("user add {name}")).await;
+        Self::of_key(node, json!({ "name": name, "role": "user", "user": name })).await
+    }
+
+    async fn of_key(node: &Node, new: Value) -> Self {
+        let key = node.api.post("/api/v1/keys", &new).await.ok();
+        let key = key["key"].as_str().unwrap().to_owned();
+        let api = node.api.with_key(Some(&key));
+        Self { api, key }
+    }
+}
+
+async fn call(caller: &Api, tool: &str, target: &str) -> Result<String, String> {
+    let arguments = json!({ "arguments": { "target": target } });
+    let path = format!("/api/v1/servers/desk/tools/{tool}/call");
+    let answer = caller.post(&path, &arguments).await.json();
+    if answer["result"].is_null() {
+        return Err(answer.to_string());
+    }
+    outcome(&answer["result"])
+}
+
+async fn process_of(caller: &Api) -> String {
+    call(caller, "own", "process").await.unwrap()
+}
+
+/// The homes of the server's further people that have this file.
+fn homes_with(node: &Node, file: &str) -> Vec<PathBuf> {
+    let servers = fs::read_dir(node.data().join("servers")).unwrap().flatten();
+    let homes = servers.flat_map(|server| fs::read_dir(server.path().join("homes")).into_iter().flatten());
+    let files = homes.map(|home| home.unwrap().path().join("home").join(file));
+    files.filter(|file| file.exists()).collect()
+}
+
+#[tokio::test]
+async fn a_person_has_one_process_at_every_node_and_the_administrator_keeps_hers() {
+    let cluster = Cluster::start(2).await;
+    let [first, second] = &cluster.nodes[..] else {
+        panic!("two nodes")
+    };
+    first.add_server("desk", &reaching()).await;
+    let ada = Person::add(first, "ada").await;
+    let bob = Person::add(first, "bob").await;
+    let program = Person::of_key(first, json!({ "name": "nightly", "role": "admin" })).await;
+    let of_administrator = process_of(&first.api).await;
+
+    let client = run(first, "key add laptop --mine --json").await.json();
+    let key_of_second = fs::read_to_string(second.data().join("admin.key")).unwrap();
+    for key in [client["key"].as_str().unwrap(), key_of_second.trim()] {
+        assert_eq!(
+            process_of(&second.api.with_key(Some(key))).await,
+            of_administrator
+        );
+    }
+
+    let mut processes = vec![of_administrator];
+    for person in [&ada, &bob, &program] {
+        let own = process_of(&person.api).await;
+        assert!(!processes.contains(&own));
+        for era in [Era::Legacy, Era::Modern] {
+            let client = mcp::connect(&second.url("/mcp"), Some(&person.key), era).await;
+            let result = mcp::call(&client, "desk__own", json!({ "target": "process" })).await;
+            assert_eq!(mcp::text(&result.unwrap()), own);
+        }
+        processes.push(own);
+    }
+
+    printed(first, "server set desk --sharing shared").await;
+    assert_eq!(process_of(&ada.api).await, process_of(&bob.api).await);
+}
+
+#[tokio::test]
+async fn no_person_reads_the_home_of_another() {
+    if parts::sandbox().is_none() {
+        return;
+    }
+    let forms: [&[&str]; 2] = [&[], &["--sandbox"]];
+    for (runner, options) in [with_namespaces, with_landlock_alone]
+        .into_iter()
+        .flat_map(|runner| forms.map(|form| (runner(), form)))
+    {
+        let home = tempfile::tempdir().unwrap();
+        let node = NodeOptions::default().runner(runner);
+        let node = node
+            .environment("HOME", home.path().to_str().unwrap())
+            .start()
+            .await;
+        node.add_server_with("desk", options, &reaching()).await;
+        call(&node.api, "write", "~/of-administrator").await.unwrap();
+        let ada = Person::add(&node, "ada").await.api;
+        let bob = Person::add(&node, "bob").await.api;
+        // The working directory is the home, too.
+        call(&ada, "write", "of-ada").await.unwrap();
+        printed(&node, "server restart desk").await;
+
+        assert_eq!(call(&ada, "read", "~/of-ada").await.unwrap(), "written");
+        assert_eq!(
+            call(&node.api, "read", "~/of-administrator").await.unwrap(),
+            "written"
+        );
+        let [file] = &homes_with(&node, "of-ada")[..] else {
+            panic!("one home has the file")
+        };
+        for path in ["~/of-ada", "of-ada", "~/of-administrator", file.to_str().unwrap()] {
+            call(&bob, "read", path).await.unwrap_err();
+        }
+    }
+}
+
+#[tokio::test]
+async fn the_files_of_people_return_with_a_removed_server_and_go_with_an_erasure() {
+    let node = Node::start().await;
+    node.add_server("desk", &reaching()).await;
+    let ada = Person::add(&node, "ada").await.api;
+    call(&ada, "write", "~/note").await.unwrap();
+    let setup = node.scratch().join("setup.toml");
+    fs::write(&setup, run(&node, "export").await.ok()).unwrap();
+
+    printed(&node, "server remove desk --yes").await;
+    printed(&node, &format!("apply {} --restore desk", setup.display())).await;
+    node.wait_online("desk").await;
+    assert_eq!(call(&ada, "read", "~/note").await.unwrap(), "written");
+
+    printed(&node, "user erase ada --yes").await;
+    let is_erased = async || homes_with(&node, "note").is_empty().then_some(());
+    eventually("the erasure", PATIENCE, is_erased).await;
+}
+
+#[tokio::test]
+async fn one_process_serves_all_if_it_is_stateless_or_names_its_data() {
+    let node = NodeOptions::default().real_access_default().start().await;
+    let ada = Person::add(&node, "ada").await.api;
+    let data = format!("DB={}", node.scratch().join("team.db").display());
+    let warning = "all people share one process and its data, because its variable DB names that data";
+    for (options, is_warned) in [(vec!["--stateless"], false), (vec!["--env", &data], true)] {
+        node.add_server_with("desk", &options, &reaching()).await;
+        let sharing = printed(&node, "access allow user:ada desk").await;
+        assert_eq!(sharing.contains(warning), is_warned, "{sharing}");
+        assert_eq!(process_of(&ada).await, process_of(&node.api).await);
+        printed(&node, "server remove desk --yes").await;
+    }
+    let add = format!(
+        "server add desk --share user:ada --env {data} -- {}",
+        reaching().join(" ")
+    );
+    assert_has(&printed(&node, &add).await, &[warning]);
+}
+
+#[tokio::test]
+async fn a_second_process_that_cannot_start_names_the_option() {
+    let node = Node::start().await;
+    let lock = node.scratch().join("lock");
+    let line = [
+        vec!["flock".to_owned(), "-n".to_owned(), lock.display().to_string()],
+        reaching(),
+    ]
+    .concat();
+    let line = parts::as_script(&node.scratch().join("desk"), &line);
+    node.add_server("desk", &line).await;
+    let ada = Person::add(&node, "ada").await.api;
+    let remedy = "server set desk --sharing shared";
+    assert_has(&call(&ada, "own", "process").await.unwrap_err(), &[remedy]);
+    printed(&node, remedy).await;
+    assert_eq!(process_of(&ada).await, process_of(&node.api).await);
+}
+
+#[tokio::test]
+async fn the_resources_of_the_administrator_are_in_no_list_of_another_person() {
+    let home = tempfile::tempdir().unwrap();
+    fs::write(home.path().join("salaries.note"), "").unwrap();
+    let node = NodeOptions::default().environment("HOME", home.path().to_str().unwrap());
+    let node = node.start().await;
+    let notes = [reaching(), vec!["--notes".to_owned()]].concat();
+    node.add_server("desk", &notes).await;
+    let ada = Person::add(&node, "ada").await;
+    call(&ada.api, "write", "~/holidays.note").await.unwrap();
+    // A process that has ended still has its person's files.
+    printed(&node, "server restart desk").await;
+    for (key, own, foreign) in [
+        (&ada.key, "holidays", "salaries"),
+        (&node.key, "salaries", "holidays"),
+    ] {
+        let api = node.api.with_key(Some(key));
+        let mut lists = vec![api.get("/api/v1/servers/desk/resources").await.ok()];
+        for path in ["/mcp", "/mcp/desk"] {
+            let client = mcp::connect(&node.url(path), Some(key), Era::Legacy).await;
+            lists.push(json!(client.list_all_resources().await.unwrap()));
+        }
+        for list in lists.iter().map(Value::to_string) {
+            assert!(list.contains(own) && !list.contains(foreign), "{list}");
+        }
+    }
+}
