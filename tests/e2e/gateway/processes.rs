@@ -115,8 +115,12 @@ async fn a_hung_process_is_replaced_and_a_busy_one_is_not() {
 async fn a_warning_names_the_call_behind_which_other_people_wait() {
     let options = NodeOptions::default().environment("TROUPE_HEALTH_PROBE_INTERVAL_MS", "500");
     let node = options.start().await;
-    node.add_server("one", &["python3", SERIAL].map(str::to_owned))
-        .await;
+    node.add_server_with(
+        "one",
+        &["--sharing", "shared"],
+        &["python3", SERIAL].map(str::to_owned),
+    )
+    .await;
     node.wait_online("one").await;
     let new = json!({ "name": "bob", "role": "admin" });
     let made = node.api.post("/api/v1/keys", &new).await.ok();
@@ -217,7 +221,9 @@ async fn an_import_keeps_the_paths_and_the_choice_of_tools() {
         let client = node.mcp(&format!("/mcp/servers/{server}"), Era::Legacy).await;
         assert!(mcp::call(&client, "hurry", json!({})).await.is_err());
     }
-    let again = node.cli(&["server", "import", file.to_str().unwrap()]).await.ok();
+    let again = node.cli(&["server", "import", file.to_str().unwrap()]).await;
+    assert!(again.stderr.contains("not started: absent"), "{again:?}");
+    let again = again.stdout;
     assert!(
         again.contains("deny everyone denying --tool hurry") && !again.contains("server disable"),
         "{again}"

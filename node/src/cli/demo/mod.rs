@@ -120,6 +120,8 @@ async fn add_servers(admin: &Client, examples: &Examples) -> Result<(), CliError
             "description": format!("Example: {}", server.description),
             "labels": ["example"],
             "command": program.to_string_lossy(),
+            // The people of the demo work on the same orders.
+            "sharing": "shared",
             "args": [server::COMMAND, server.name],
         });
         admin.post(&["servers"], &new).await?;

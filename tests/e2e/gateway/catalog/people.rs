@@ -136,7 +136,7 @@ async fn the_files_of_people_return_with_a_removed_server_and_go_with_an_erasure
     let setup = node.scratch().join("setup.toml");
     fs::write(&setup, run(&node, "export").await.ok()).unwrap();
 
-    printed(&node, "server remove desk --yes").await;
+    printed(&node, "server remove desk").await;
     printed(&node, &format!("apply {} --restore desk", setup.display())).await;
     node.wait_online("desk").await;
     assert_eq!(call(&ada, "read", "~/note").await.unwrap(), "written");
@@ -157,7 +157,7 @@ async fn one_process_serves_all_if_it_is_stateless_or_names_its_data() {
         let sharing = printed(&node, "access allow user:ada desk").await;
         assert_eq!(sharing.contains(warning), is_warned, "{sharing}");
         assert_eq!(process_of(&ada).await, process_of(&node.api).await);
-        printed(&node, "server remove desk --yes").await;
+        printed(&node, "server remove desk").await;
     }
     let add = format!(
         "server add desk --share user:ada --env {data} -- {}",
@@ -202,7 +202,7 @@ async fn the_resources_of_the_administrator_are_in_no_list_of_another_person() {
     ] {
         let api = node.api.with_key(Some(key));
         let mut lists = vec![api.get("/api/v1/servers/desk/resources").await.ok()];
-        for path in ["/mcp", "/mcp/desk"] {
+        for path in ["/mcp", "/mcp/servers/desk"] {
             let client = mcp::connect(&node.url(path), Some(key), Era::Legacy).await;
             lists.push(json!(client.list_all_resources().await.unwrap()));
         }

@@ -130,7 +130,8 @@ async fn users_do_not_read_what_a_shared_process_printed_before_its_crash() {
     let Some(command) = parts::python_server("troubled.py") else {
         return;
     };
-    let node = node_with_shop(json!({ "command": command[0], "args": command[1..] })).await;
+    let node =
+        node_with_shop(json!({ "command": command[0], "args": command[1..], "sharing": "shared" })).await;
     let user = with_new_key(&node, "bot").await;
     let answer = Answer::of(rest(&user, "shop", "log_in", json!({ "last_words": "Zanzibar" }))).await;
     assert!(

@@ -55,7 +55,8 @@ async fn errors_of_a_whole_server_and_a_used_up_quota_are_yellow() {
         return;
     };
     let node = Node::start().await;
-    node.add_server("billing", &command).await;
+    node.add_server_with("billing", &["--sharing", "shared"], &command)
+        .await;
     let upstream = HttpUpstream::start().await;
     node.add_url_server("search", &upstream.url).await;
     let clients = [

@@ -53,16 +53,15 @@ async fn set_secret(node: &Node) {
 #[tokio::test]
 async fn a_backup_replaces_only_an_earlier_backup() {
     let node = Node::start().await;
-    let [path, passphrase] = ["notes.txt", "passphrase"].map(|name| node.scratch().join(name));
-    std::fs::write(&passphrase, Node::BACKUP_PASSPHRASE).unwrap();
-    let backup = ["backup", utf8(&path), "--passphrase-file", utf8(&passphrase)];
+    let path = node.scratch().join("notes.txt");
     std::fs::write(&path, "my notes").unwrap();
-    assert!(node.cli(&backup).await.failed().contains("is no backup"));
+    let refused = node.cli_with_passphrase(&["backup", utf8(&path)]).await.failed();
+    assert!(refused.contains("is no backup"), "{refused}");
     assert_eq!(std::fs::read_to_string(&path).unwrap(), "my notes");
     // As `mktemp` leaves it.
     std::fs::write(&path, "").unwrap();
     for _ in 0..2 {
-        node.cli(&backup).await.ok();
+        node.back_up(utf8(&path)).await;
     }
 }
 

@@ -77,9 +77,9 @@ pub(crate) fn offer_without_tools(state: &ApiState, entry: &ServerEntry) -> Acti
     }
     if let Some(report) = state.health.report(&entry.name) {
         offer.start_obstacle = StartObstacle::of(&report);
-        let failure = report.last_failure().filter(|_| report.failures_in_a_row > 0);
-        offer.waits_for_node =
-            failure.is_some_and(|failure| matches!(failure.cause, FailureCause::NodeAway { .. }));
+        let failure = report.last_failure();
+        offer.waits_for_node = report.failures_in_a_row > 0
+            && failure.is_some_and(|failure| matches!(failure.cause, FailureCause::NodeAway { .. }));
         offer.outage_ended_us = report.outage_ended_at.map_or(0, micros);
         // The shared connection of personal accounts has none of their tools and credentials.
         if !offer.has_personal_accounts {
