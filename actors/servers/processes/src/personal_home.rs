@@ -18,7 +18,7 @@ enum BaseFolder {
     SystemCache,
 }
 
-/// The variable with which each tool is told of a folder or file, and the default of that path.
+/// The variables that name a folder or file of a tool, each with its default path.
 const OF_THE_NODE: [(&str, BaseFolder, &str); 20] = [
     ("ASDF_DATA_DIR", BaseFolder::Home, ".asdf"),
     ("BUN_INSTALL_CACHE_DIR", BaseFolder::Home, ".bun/install/cache"),

@@ -1,7 +1,9 @@
 //! Messages to the registry, and the handle for reading and changing it.
 
+mod sharing;
+
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use arc_swap::{ArcSwap, Guard};
@@ -10,16 +12,15 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::error::Coded;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::{
-    ImportReport, ImportSource, InstalledPackage, NewServer, Operation, ServerEntry, ServerJson, ServerName,
-    ServerPatch,
+    ImportReport, ImportSource, InstalledPackage, NewServer, ServerEntry, ServerJson, ServerName, ServerPatch,
 };
 use troupe_runtime::{AskError, Deadline, Mailbox, Reply};
 use troupe_store::Store;
 
+pub use self::sharing::SharingFacts;
 use crate::data_path::{CommandFiles, DataPaths};
 use crate::error::RegistryError;
 use crate::import::ImportContext;
-use crate::recipe::DefaultSharing;
 use crate::secrets::SecretSealer;
 use crate::soft_deleted::{SoftDeleted, SoftDeletedTree};
 use crate::state::Installation;
@@ -136,22 +137,7 @@ pub(super) struct RegistryContext {
     pub view: ArcSwap<RegistryView>,
     pub events: broadcast::Sender<RegistryEvent>,
     /// Absent in tests of the registry alone.
-    pub sharing_facts: std::sync::OnceLock<SharingFacts>,
-}
-
-impl RegistryContext {
-    pub fn has_older_nodes(&self) -> bool {
-        let facts = self.sharing_facts.get();
-        facts.is_some_and(|facts| (facts.has_older_nodes)())
-    }
-}
-
-/// What the default sharing of commands depends on beside their entries.
-pub struct SharingFacts {
-    /// The built-in recipes that have a package.
-    pub recipes: fn() -> &'static [ServerJson],
-    /// Whether the cluster lacks format 7. A node of format 6 gives all callers the shared process.
-    pub has_older_nodes: Box<dyn Fn() -> bool + Send + Sync>,
+    pub sharing_facts: OnceLock<SharingFacts>,
 }
 
 impl fmt::Debug for RegistryHandle {
@@ -171,7 +157,7 @@ impl RegistryHandle {
         let shared = Arc::new(RegistryContext {
             view: ArcSwap::from_pointee(RegistryView::default()),
             events,
-            sharing_facts: std::sync::OnceLock::new(),
+            sharing_facts: OnceLock::new(),
         });
         (
             Self {
@@ -189,36 +175,6 @@ impl RegistryHandle {
     /// The node at which the paths in new commands are meant.
     pub fn node(&self) -> NodeId {
         self.node
-    }
-
-    /// Called once, before any server starts.
-    pub fn set_sharing_facts(&self, facts: SharingFacts) {
-        self.shared.sharing_facts.get_or_init(|| facts);
-    }
-
-    /// See [`SharingFacts::has_older_nodes`].
-    pub fn has_older_nodes(&self) -> bool {
-        self.shared.has_older_nodes()
-    }
-
-    /// Who shares the process of a command now; `None` unless its options leave that open and it has that default.
-    pub fn default_sharing(&self, name: &ServerName) -> Option<DefaultSharing> {
-        let view = self.load();
-        let listed = view.servers.get(name)?;
-        let operation = &listed.entry.operation;
-        if !operation.has_personal_default || !operation.leaves_sharing_open() {
-            return None;
-        }
-        let sharing = listed
-            .default_sharing
-            .get_or_init(|| self.default_sharing_of(operation));
-        Some(sharing.clone())
-    }
-
-    /// Who would share the process of a command with these settings, if they left that open.
-    pub fn default_sharing_of(&self, operation: &Operation) -> DefaultSharing {
-        let facts = self.shared.sharing_facts.get();
-        DefaultSharing::of(operation, facts.map_or(&[], |facts| (facts.recipes)()))
     }
 
     /// What a server's command says about its files. Blocks, because it looks at this node's disk.

@@ -1,4 +1,4 @@
-//! What `server show` says about a server whose sharing nobody has chosen.
+//! What `server show` says about a server without a chosen sharing.
 
 use std::time::Duration;
 

@@ -54,9 +54,11 @@ pub(crate) fn note(state: &ApiState, name: &ServerName, operation: &Operation) -
 fn describe_processes(sharing: Option<DefaultSharing>) -> String {
     match sharing {
         Some(DefaultSharing::PerPerson { process, .. }) if process.sharing == Sharing::PerSession => {
-            "each user has their own files, and a process for each window".to_owned()
+            "each user has their own home folder, and a process for each window".to_owned()
         }
-        Some(DefaultSharing::PerPerson { .. }) => "each person has their own process and files".to_owned(),
+        Some(DefaultSharing::PerPerson { .. }) => {
+            "each person has their own process and home folder".to_owned()
+        }
         Some(DefaultSharing::NamedData { named_by }) => {
             format!("all people share one process and its data, because its {named_by} names that data")
         }

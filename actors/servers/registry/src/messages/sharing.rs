@@ -1,0 +1,53 @@
+//! What the registry's handle says about who shares the process of a command.
+
+use troupe_protocol::server::{Operation, ServerJson, ServerName};
+
+use super::{RegistryContext, RegistryHandle};
+use crate::recipe::DefaultSharing;
+
+impl RegistryContext {
+    pub fn has_older_nodes(&self) -> bool {
+        let facts = self.sharing_facts.get();
+        facts.is_some_and(|facts| (facts.has_older_nodes)())
+    }
+}
+
+/// What the default sharing of commands depends on beside their entries.
+pub struct SharingFacts {
+    /// The built-in recipes that have a package.
+    pub recipes: fn() -> &'static [ServerJson],
+    /// Whether the cluster lacks format 7. A node of format 6 gives all callers the shared process.
+    pub has_older_nodes: Box<dyn Fn() -> bool + Send + Sync>,
+}
+
+impl RegistryHandle {
+    /// Called once, before any server starts.
+    pub fn set_sharing_facts(&self, facts: SharingFacts) {
+        self.shared.sharing_facts.get_or_init(|| facts);
+    }
+
+    /// See [`SharingFacts::has_older_nodes`].
+    pub fn has_older_nodes(&self) -> bool {
+        self.shared.has_older_nodes()
+    }
+
+    /// Who shares the process of a command now; `None` unless its options leave that open and it has that default.
+    pub fn default_sharing(&self, name: &ServerName) -> Option<DefaultSharing> {
+        let view = self.load();
+        let listed = view.servers.get(name)?;
+        let operation = &listed.entry.operation;
+        if !operation.has_personal_default || !operation.leaves_sharing_open() {
+            return None;
+        }
+        let sharing = listed
+            .default_sharing
+            .get_or_init(|| self.default_sharing_of(operation));
+        Some(sharing.clone())
+    }
+
+    /// Who would share the process of a command with these settings, if they left that open.
+    pub fn default_sharing_of(&self, operation: &Operation) -> DefaultSharing {
+        let facts = self.shared.sharing_facts.get();
+        DefaultSharing::of(operation, facts.map_or(&[], |facts| (facts.recipes)()))
+    }
+}
