@@ -31,7 +31,7 @@ before(async () => {
   await once(webhook.listen(0, "127.0.0.1"), "listening");
   await TroupeNode.startCluster(nodes, { TROUPE_CONSOLE_WEBHOOK_URL: `http://127.0.0.1:${webhook.address().port}`, TROUPE_CONSOLE_WEBHOOK_SECRET: "password" });
   await nodes[0].send("PUT", "/api/v1/secrets/password", { value: PASSWORD });
-  for (const name of [...HEALTHY, "billing", "reports"]) await nodes[0].addServer(name, servers.troubled, "--env", "DATABASE=${secret:password}");
+  for (const name of [...HEALTHY, "billing", "reports"]) await nodes[0].addServer(name, servers.troubled, "--sharing", "shared", "--env", "DATABASE=${secret:password}");
   for (const [name, role] of Object.entries({ "support-desk": "user", "nightly-batch": "user", dashboard: "user", "on-call": "operator" })) {
     keys[name] = (await nodes[0].send("POST", "/api/v1/keys", { name, role })).key;
   }

@@ -36,7 +36,7 @@ export async function crashTwice(node, server) {
  */
 export async function causeFourFaults(nodes) {
   const [first] = nodes;
-  for (const name of ["billing", "reports", "wiki"]) await first.addServer(name, servers.troubled);
+  for (const name of ["billing", "reports", "wiki"]) await first.addServer(name, servers.troubled, "--sharing", "shared");
   const [keys, calls] = [[], []];
   for (const [index, name] of ["old-laptop", "dashboard", "support-desk", "nightly-batch"].entries()) {
     keys.push(await first.send("POST", "/api/v1/keys", { name, role: "user" }));
