@@ -56,7 +56,7 @@ impl ServerSource for RegisteredServers {
     }
 
     fn personal_process(&self, name: &ServerName) -> Option<Arc<PersonalProcess>> {
-        self.0.default_sharing(name)?.personal_process().cloned()
+        self.0.personal_process(name)
     }
 
     fn has_default_sharing(&self, name: &ServerName) -> bool {

@@ -46,7 +46,8 @@ pub struct Operation {
     /// the defaults of a new server.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_agent_defaults: bool,
-    /// True for every command once all nodes have format 7. Until then, all callers share its process unless `sharing` is set.
+    /// Whether further people get their own home folders, and by default their own processes. True for every command once all
+    /// nodes have format 7, except for one that separated its callers before: their files stay where they are.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_personal_default: bool,
     /// Names of the client's HTTP headers that the server gets, in lower case.
@@ -132,13 +133,17 @@ impl Operation {
 
     /// Whether the server is a command that still lacks the default of a process for each person.
     pub fn awaits_personal_default(&self) -> bool {
-        self.is_process() && !self.has_personal_default
+        self.is_process() && !self.has_personal_default && !self.separates_callers()
+    }
+
+    /// Whether an option gives people their own connections or processes.
+    pub fn separates_callers(&self) -> bool {
+        !self.sharing.is_shared() || !self.accounts.are_shared()
     }
 
     /// Whether the server is a command, and none of its options says who shares its process.
     pub fn leaves_sharing_open(&self) -> bool {
-        let is_chosen = self.sharing_chosen == Some(true) || !self.sharing.is_shared();
-        self.is_process() && !is_chosen && self.accounts.are_shared() && !self.stateless
+        self.is_process() && self.sharing_chosen != Some(true) && !self.separates_callers() && !self.stateless
     }
 
     /// Whether the server is an MCP server at a URL.

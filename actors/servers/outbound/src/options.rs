@@ -34,7 +34,7 @@ pub struct ConnectOptions {
     pub may_save_late: bool,
     /// Time without calls after which a process stops.
     pub idle_stop: Option<Duration>,
-    /// Present for the process of a further person at a command whose sharing is not chosen.
+    /// Present for the process of a further person.
     pub personal: Option<Arc<PersonalProcess>>,
 }
 

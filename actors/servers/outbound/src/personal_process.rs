@@ -6,10 +6,10 @@ use std::path::Path;
 use secrecy::SecretString;
 use troupe_protocol::server::Sharing;
 
-/// What each person but the node's administrator gets of a command whose sharing is not chosen.
+/// What each person but the node's administrator gets of a command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PersonalProcess {
-    /// For each person, or for each window.
+    /// For each person, or for each window, unless an option of the server says so.
     pub sharing: Sharing,
     /// Arguments without which such processes would share their state.
     pub switches: Vec<String>,

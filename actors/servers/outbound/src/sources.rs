@@ -69,7 +69,7 @@ pub trait ServerSource: Send + Sync + 'static {
     /// Which users share a connection to this server. With separate accounts, a connection is for one principal.
     fn sharing(&self, name: &ServerName) -> Sharing;
 
-    /// What each person but the node's administrator gets instead of the shared process, if anything.
+    /// What each person but the node's administrator gets of a command, if they have their own processes.
     fn personal_process(&self, _name: &ServerName) -> Option<Arc<PersonalProcess>> {
         None
     }

@@ -128,6 +128,35 @@ async fn no_person_reads_the_home_of_another() {
 }
 
 #[tokio::test]
+async fn a_chosen_separation_keeps_the_homes_of_people() {
+    let home = tempfile::tempdir().unwrap();
+    let node = NodeOptions::default().environment("HOME", home.path().to_str().unwrap());
+    let node = node.start().await;
+    node.add_server("desk", &reaching()).await;
+    let ada = Person::add(&node, "ada").await;
+    call(&node.api, "write", "~/of-administrator").await.unwrap();
+    call(&ada.api, "write", "~/of-ada").await.unwrap();
+    for sharing in ["per_principal", "per_session"] {
+        printed(&node, &format!("server set desk --sharing {sharing}")).await;
+        assert_has(&printed(&node, "server show desk").await, &[sharing]);
+        assert_eq!(call(&ada.api, "read", "~/of-ada").await.unwrap(), "written");
+        for (key, is_administrator) in [(&ada.key, false), (&node.key, true)] {
+            let is_read = call(&node.api.with_key(Some(key)), "read", "~/of-administrator")
+                .await
+                .is_ok();
+            assert_eq!(is_read, is_administrator, "{sharing}");
+            let session = mcp::connect(&node.url("/mcp"), Some(key), Era::Legacy).await;
+            let read = mcp::call(&session, "desk__read", json!({ "target": "~/of-administrator" })).await;
+            assert_eq!(
+                mcp::text(&read.unwrap()) == "written",
+                is_administrator,
+                "{sharing}"
+            );
+        }
+    }
+}
+
+#[tokio::test]
 async fn the_files_of_people_return_with_a_removed_server_and_go_with_an_erasure() {
     let node = Node::start().await;
     node.add_server("desk", &reaching()).await;

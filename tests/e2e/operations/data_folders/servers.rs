@@ -41,13 +41,13 @@ pub fn assert_migrated(name: &str, shown: &Value, stored: &Value) {
             }
         }
     }
-    if stored["transport"]["type"] == "stdio" {
+    if stored["transport"]["type"] == "stdio" && stored["sharing"].is_null() && stored["accounts"].is_null() {
         expected["has_personal_default"] = true.into();
         // The users of each archive may call all of its commands but `closed`.
         let path = &stored["data_path"];
         let names_data =
             path["named_by"].is_string() && (stored["sandbox"].is_null() || path["binds_in_sandbox"] == true);
-        if name != "closed" && !names_data && stored["accounts"].is_null() && stored["stateless"].is_null() {
+        if name != "closed" && !names_data && stored["stateless"].is_null() {
             expected["sharing_chosen"] = true.into();
         }
     }

@@ -12,6 +12,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+use troupe_policy::CallGate;
 use troupe_protocol::access::{Principal, WindowId};
 use troupe_protocol::cluster::Address;
 use troupe_protocol::cluster::EntityKind;
@@ -21,6 +22,8 @@ use troupe_protocol::server::Sharing;
 
 /// Length of the digest that replaces a session or principal in names.
 const DIGEST_BYTES: usize = 8;
+/// Precedes the digest of a further person's session.
+const PERSONAL_SESSION: &str = "personal-";
 
 /// The caller of a request.
 #[derive(Debug, Clone, Copy)]
@@ -44,6 +47,17 @@ impl ConnectionOwner<'_> {
     /// How the names of this owner's private home folders end.
     pub fn digest(&self) -> String {
         digest(&self.identity())
+    }
+
+    /// Whether it is another person than the node's administrator.
+    pub(in crate::upstream) fn is_further_person(&self, gate: &CallGate) -> bool {
+        let is_administrator = gate.ask_policy(|policy| match *self {
+            Self::Principal(principal) => policy.is_node_administrator(principal),
+            Self::Identity(identity) => {
+                identity == FOR_LISTS || policy.is_identity_of_node_administrator(identity)
+            }
+        });
+        is_administrator != Some(true)
     }
 
     /// The [identity](Principal::identity) of the principal.
@@ -113,6 +127,20 @@ impl ConnectionIdentity {
     /// The identity of a session.
     pub fn of_session(session: &str) -> Self {
         Self::Session(digest(session))
+    }
+
+    /// The identity of a session whose process gets a further person's settings. It does not name that person.
+    pub fn of_personal_session(session: &str) -> Self {
+        Self::Session(format!("{PERSONAL_SESSION}{}", digest(session)))
+    }
+
+    /// Whether it belongs to another person than the node's administrator.
+    pub fn is_of_further_person(&self, gate: &CallGate) -> bool {
+        match (self.person(), self) {
+            (Some(person), _) => ConnectionOwner::Identity(person).is_further_person(gate),
+            (None, Self::Session(name)) => name.starts_with(PERSONAL_SESSION),
+            (None, _) => false,
+        }
     }
 
     /// What stands for one principal or session in addresses, which appear in errors and traces.

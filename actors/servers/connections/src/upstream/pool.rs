@@ -252,9 +252,13 @@ impl UpstreamConnectionPool {
 
     /// Whether any person's windows and MCP sessions each have their own connection to the server.
     pub fn separates_sessions(&self, name: &ServerName) -> bool {
-        let personal = self.servers.personal_process(name);
-        personal.map_or_else(|| self.servers.sharing(name), |personal| personal.sharing)
-            == Sharing::PerSession
+        match self.servers.sharing(name) {
+            Sharing::Shared => self
+                .servers
+                .personal_process(name)
+                .is_some_and(|personal| personal.sharing == Sharing::PerSession),
+            chosen => chosen == Sharing::PerSession,
+        }
     }
 
     /// Returns the connection with this key, unless its server is moving to another node. Creates it if necessary.

@@ -209,7 +209,12 @@ impl PooledServer {
                 settings.stored_sessions.clone(),
             ),
             open_windows: Arc::clone(node.open_windows),
-            config: ServerConfig::new(node.servers, &name, &connection_key.identity, transport),
+            config: ServerConfig::new(
+                node.servers,
+                &name,
+                ServerConfig::options_for(node.servers, &name, &connection_key.identity, node.gate),
+                transport,
+            ),
             phase: AtomicPhase::default(),
             placement: ServerPlacement::new(node, address_of(&name, identity)),
             handshake: HandshakeState::default(),

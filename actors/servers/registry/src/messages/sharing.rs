@@ -1,9 +1,13 @@
 //! What the registry's handle says about who shares the process of a command.
 
+use std::sync::Arc;
+
+use troupe_outbound::PersonalProcess;
 use troupe_protocol::server::{Operation, ServerJson, ServerName};
 
 use super::{RegistryContext, RegistryHandle};
 use crate::recipe::DefaultSharing;
+use crate::view::ListedServer;
 
 impl RegistryContext {
     pub fn has_older_nodes(&self) -> bool {
@@ -36,13 +40,31 @@ impl RegistryHandle {
         let view = self.load();
         let listed = view.servers.get(name)?;
         let operation = &listed.entry.operation;
-        if !operation.has_personal_default || !operation.leaves_sharing_open() {
-            return None;
+        (operation.has_personal_default && operation.leaves_sharing_open())
+            .then(|| self.cached_sharing(listed).clone())
+    }
+
+    /// What the processes of further people get of a command, if they have their own.
+    pub fn personal_process(&self, name: &ServerName) -> Option<Arc<PersonalProcess>> {
+        let view = self.load();
+        let listed = view.servers.get(name)?;
+        let operation = &listed.entry.operation;
+        let by_default = || self.cached_sharing(listed).personal_process().cloned();
+        if !operation.has_personal_default || operation.stateless {
+            None
+        } else if operation.separates_callers() {
+            Some(by_default().unwrap_or_default())
+        } else if operation.leaves_sharing_open() {
+            by_default()
+        } else {
+            None
         }
-        let sharing = listed
+    }
+
+    fn cached_sharing<'a>(&self, listed: &'a ListedServer) -> &'a DefaultSharing {
+        listed
             .default_sharing
-            .get_or_init(|| self.default_sharing_of(operation));
-        Some(sharing.clone())
+            .get_or_init(|| self.default_sharing_of(&listed.entry.operation))
     }
 
     /// Who would share the process of a command with these settings, if they left that open.

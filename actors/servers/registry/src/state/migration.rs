@@ -39,7 +39,7 @@ pub(crate) fn migrate(stored: &ServerRecord, use_so_far: UseSoFar, now: Timestam
             request_restart(operation, now);
         }
     }
-    operation.has_personal_default = operation.is_process();
+    operation.has_personal_default = operation.is_process() && !operation.separates_callers();
     if operation.leaves_sharing_open() && use_so_far.may_have_files_of_people {
         operation.sharing_chosen = Some(true);
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
+use troupe_protocol::server::Operation;
 use troupe_protocol::{
     mcp::Era,
     server::{ServerDetail, ServerPage, ServerSummary, Transport},
@@ -82,7 +83,16 @@ pub fn describe_detail(detail: ServerDetail) -> String {
         line(label, value);
     }
     line("serves", or_dash(detail.access.map(|access| access.describe())));
-    line("sharing", or_dash(detail.sharing_note.as_ref()));
+    line(
+        "sharing",
+        or_dash(
+            detail
+                .sharing_note
+                .clone()
+                .or_else(|| describe_chosen_sharing(&detail.operation))
+                .as_ref(),
+        ),
+    );
     for (label, value) in sandbox_lines(&detail) {
         line(label, value);
     }
@@ -198,4 +208,21 @@ fn times_by_tool(of_server_ms: Option<u64>, of_tools_ms: &BTreeMap<String, u32>)
         parts.push(format!("{tool}: {}", seconds(u64::from(*ms))));
     }
     parts.join(", ")
+}
+
+fn describe_chosen_sharing(operation: &Operation) -> Option<String> {
+    if operation.sharing_chosen != Some(true) {
+        return None;
+    }
+    let sharing: &str = operation.sharing.into();
+    let has_common_home = operation.is_process()
+        && operation.separates_callers()
+        && operation.sandbox.is_none()
+        && (operation.stateless || !operation.has_personal_default);
+    let files = if has_common_home {
+        "; all processes have the node's home folder"
+    } else {
+        ""
+    };
+    Some(format!("{sharing}{files}"))
 }

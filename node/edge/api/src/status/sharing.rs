@@ -35,12 +35,17 @@ pub(crate) fn note(state: &ApiState, name: &ServerName, operation: &Operation) -
             advice: "for one session per user, set --sharing per_principal; to share one session, --sharing shared",
         });
     }
-    let mut effect = describe_processes(state.registry.default_sharing(name));
-    let mut advice = WINDOW_ADVICE;
+    let sharing = state.registry.default_sharing(name);
+    let mut advice = match sharing.as_ref().and_then(DefaultSharing::personal_process) {
+        Some(_) => WINDOW_ADVICE,
+        None => "--sharing per_principal gives each person a process, but the same named data",
+    };
+    let mut effect = describe_processes(sharing);
     if let Some(info) = state.upstreams.info(name) {
         let lacks_tasks = info.era == Era::Legacy && info.has_task_extension();
         if info.process.asks_for_roots {
             effect.push_str(". The process asks for the client's roots, but gets none");
+            advice = WINDOW_ADVICE;
         } else if lacks_tasks && EraPolicy::of(operation) == EraPolicy::LegacyFirst {
             effect.push_str(
                 ". The process uses the legacy generation of MCP and so lacks its tasks of 2026-07-28",
@@ -54,7 +59,8 @@ pub(crate) fn note(state: &ApiState, name: &ServerName, operation: &Operation) -
 fn describe_processes(sharing: Option<DefaultSharing>) -> String {
     match sharing {
         Some(DefaultSharing::PerPerson { process, .. }) if process.sharing == Sharing::PerSession => {
-            "each user has their own home folder, and a process for each window".to_owned()
+            "each user has their own home folder, and a process for each window; the clients of the node's administrator \
+             share one process".to_owned()
         }
         Some(DefaultSharing::PerPerson { .. }) => {
             "each person has their own process and home folder".to_owned()

@@ -346,7 +346,12 @@ impl ConnectionStarter {
 
     fn options_for(&self, pooled_server: &PooledServer) -> ConnectOptions {
         let identity = &pooled_server.connection_key.identity;
-        ServerConfig::options_for(&*self.connection_pool.servers, &pooled_server.name, identity)
+        ServerConfig::options_for(
+            &*self.connection_pool.servers,
+            &pooled_server.name,
+            identity,
+            &pooled_server.gate,
+        )
     }
 
     /// Updates one connection to the server's entry, which has this transport.

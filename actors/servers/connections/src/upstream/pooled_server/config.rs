@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use troupe_policy::CallGate;
 use troupe_protocol::server::{ServerName, Transport};
 use troupe_protocol::time::Timestamp;
 
@@ -28,12 +29,12 @@ impl ServerConfig {
     pub fn new(
         servers: &dyn ServerSource,
         name: &ServerName,
-        identity: &ConnectionIdentity,
+        options: ConnectOptions,
         transport: Transport,
     ) -> Self {
         Self {
             transport: Mutex::new(transport),
-            options: Mutex::new(Self::options_for(servers, name, identity)),
+            options: Mutex::new(options),
             start_timeout: Mutex::new(servers.start_timeout(name)),
             restarted_at: Mutex::new(servers.find(name).and_then(|server| server.restarted_at)),
             secrets_in_use: Mutex::default(),
@@ -45,9 +46,10 @@ impl ServerConfig {
         servers: &dyn ServerSource,
         name: &ServerName,
         identity: &ConnectionIdentity,
+        gate: &CallGate,
     ) -> ConnectOptions {
         let mut options = servers.connect_options(name);
-        if !identity.is_shared() {
+        if identity.is_of_further_person(gate) {
             options.personal = servers.personal_process(name);
         }
         if options.personal.is_some() && identity.is_one_client() {

@@ -41,16 +41,21 @@ impl UpstreamsHandle {
 
     async fn announce_session_change(&self, session: &str, news: SessionNews) {
         let connection_pool = &self.connection_pool;
-        let identity = ConnectionIdentity::of_session(session);
-        connection_pool.session_changed(&identity, news);
         let remotes = connection_pool.remotes.load_full();
-        let may_have_some = remotes
-            .values()
-            .filter(|remote| connection_pool.separates_sessions(&remote.name));
-        let telling = may_have_some.map(|remote| {
-            let within = Deadline::within(HEARD_TIMEOUT);
-            remote.announce_session_change(identity.clone(), news, within)
-        });
+        let mut telling = Vec::new();
+        // The session's person is not known here.
+        for identity in [
+            ConnectionIdentity::of_session(session),
+            ConnectionIdentity::of_personal_session(session),
+        ] {
+            connection_pool.session_changed(&identity, news);
+            let may_have_some = remotes
+                .values()
+                .filter(|remote| connection_pool.separates_sessions(&remote.name));
+            telling.extend(may_have_some.map(|remote| {
+                remote.announce_session_change(identity.clone(), news, Deadline::within(HEARD_TIMEOUT))
+            }));
+        }
         join_all(telling).await;
     }
 }

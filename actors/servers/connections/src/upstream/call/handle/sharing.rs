@@ -8,9 +8,7 @@ use troupe_protocol::server::{ServerName, Sharing};
 use troupe_runtime::{Deadline, boxed};
 
 use super::{CallTarget, UpstreamHandle, UpstreamsHandle};
-use crate::upstream::connection_key::{
-    ConnectionIdentity, ConnectionKey, ConnectionOwner, FOR_LISTS, OnBehalfOf,
-};
+use crate::upstream::connection_key::{ConnectionIdentity, ConnectionKey, ConnectionOwner, OnBehalfOf};
 use crate::upstream::session::NamedClient;
 
 impl UpstreamsHandle {
@@ -51,19 +49,13 @@ impl UpstreamsHandle {
         Ok(UpstreamHandle { target })
     }
 
-    /// What this caller gets instead of the shared process of a command whose sharing is not chosen.
+    /// What this caller's process gets, if the caller is a further person with an own process.
     fn personal_process_of(
         &self,
         name: &ServerName,
         owner: ConnectionOwner<'_>,
     ) -> Option<Arc<PersonalProcess>> {
-        let is_administrator = self.gate().ask_policy(|policy| match owner {
-            ConnectionOwner::Principal(principal) => policy.is_node_administrator(principal),
-            ConnectionOwner::Identity(identity) => {
-                identity == FOR_LISTS || policy.is_identity_of_node_administrator(identity)
-            }
-        });
-        if is_administrator == Some(true) {
+        if !owner.is_further_person(self.gate()) {
             return None;
         }
         self.connection_pool.servers.personal_process(name)
@@ -83,6 +75,7 @@ impl UpstreamsHandle {
             info.is_none_or(|info| info.capabilities["resources"]["listChanged"] == true)
         };
         kind == ListKind::Resources
+            && !self.connection_pool.is_personal(name)
             && self.personal_process_of(name, caller.owner).is_some()
             && (!shared.is_empty() || may_change())
     }
@@ -143,10 +136,18 @@ impl UpstreamsHandle {
     ) -> ConnectionIdentity {
         let pool = &self.connection_pool;
         let name = upstream.name();
-        if let Some(personal) = self.personal_process_of(name, caller.owner) {
-            return ConnectionIdentity::of(personal.sharing, caller);
-        }
         let mut sharing = pool.servers.sharing(name);
+        if let Some(personal) = self.personal_process_of(name, caller.owner) {
+            if sharing.is_shared() {
+                sharing = personal.sharing;
+            }
+            return match (sharing, caller.window, caller.session) {
+                (Sharing::PerSession, None, Some(session)) => {
+                    ConnectionIdentity::of_personal_session(session)
+                }
+                _ => ConnectionIdentity::of(sharing, caller),
+            };
+        }
         // Before the migration, nodes of format 6 give such a session its own process, also in a window.
         if sharing == Sharing::PerSession
             && let Some(session) = caller.session
