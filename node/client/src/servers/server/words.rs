@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use troupe_protocol::server::Operation;
 use troupe_protocol::{
     mcp::Era,
     server::{ServerDetail, ServerPage, ServerSummary, Transport},
@@ -83,16 +82,7 @@ pub fn describe_detail(detail: ServerDetail) -> String {
         line(label, value);
     }
     line("serves", or_dash(detail.access.map(|access| access.describe())));
-    line(
-        "sharing",
-        or_dash(
-            detail
-                .sharing_note
-                .clone()
-                .or_else(|| describe_chosen_sharing(&detail.operation))
-                .as_ref(),
-        ),
-    );
+    line("sharing", or_dash(describe_sharing(&detail).as_ref()));
     for (label, value) in sandbox_lines(&detail) {
         line(label, value);
     }
@@ -210,9 +200,10 @@ fn times_by_tool(of_server_ms: Option<u64>, of_tools_ms: &BTreeMap<String, u32>)
     parts.join(", ")
 }
 
-fn describe_chosen_sharing(operation: &Operation) -> Option<String> {
+fn describe_sharing(detail: &ServerDetail) -> Option<String> {
+    let operation = &detail.operation;
     if operation.sharing_chosen != Some(true) {
-        return None;
+        return detail.sharing_note.clone();
     }
     let sharing: &str = operation.sharing.into();
     let has_common_home = operation.is_process()

@@ -45,10 +45,10 @@ pub(super) async fn paste(node: &Node, name: &str, options: &str, fixtures: &Fix
     if name == "playwright" {
         // The machine has no display, and no Chrome at its usual place.
         let options = fixtures.fill("--headless --no-sandbox --executable-path {chromium}");
-        entry["args"]
-            .as_array_mut()
-            .unwrap()
-            .extend(options.split(' ').map(|word| json!(word)));
+        let args = entry["args"].as_array_mut().unwrap();
+        args.extend(options.split(' ').map(|word| json!(word)));
+        // As in the other READMEs, because npm's settings can require this consent.
+        args.insert(0, json!("-y"));
     }
     let file = node.scratch().join("mcp.json");
     fs::write(&file, json!({ "mcpServers": { name: entry } }).to_string()).unwrap();
