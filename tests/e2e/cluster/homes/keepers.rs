@@ -149,7 +149,7 @@ impl Programs {
     async fn add_notebook(&self, node: &Node, keeper: Keeper, options: &[&str], arguments: &[&str]) {
         let mut line = self.notebook.clone();
         line.extend(arguments.iter().map(|argument| (*argument).to_owned()));
-        node.add_server_with(keeper.name(), options, &line).await;
+        add_shared(node, keeper, options, &line).await;
     }
 
     pub async fn register(&self, node: &Node) {
@@ -160,9 +160,9 @@ impl Programs {
             parts::node_js(),
         ];
         tokio::join!(
-            node.add_server_with(Keeper::Memory.name(), &with_packages, &self.memory),
-            node.add_server_with(Keeper::Sqlite.name(), &["--sandbox"], &self.sqlite),
-            node.add_server_with(Keeper::Files.name(), &with_packages, &self.files),
+            add_shared(node, Keeper::Memory, &with_packages, &self.memory),
+            add_shared(node, Keeper::Sqlite, &["--sandbox"], &self.sqlite),
+            add_shared(node, Keeper::Files, &with_packages, &self.files),
             self.add_notebook(node, Keeper::Wal, &["--sandbox"], &["wal"]),
             self.add_notebook(node, Keeper::Late, &["--sandbox"], &["late"]),
             self.add_notebook(node, Keeper::Fileless, &[], &["nothing"]),
@@ -175,4 +175,10 @@ impl Programs {
         let table = json!({ "query": "CREATE TABLE notes (name TEXT)" });
         node.call_tool(Keeper::Sqlite.name(), "create_table", table).await;
     }
+}
+
+/// The notes are written with one key, and read with another after a restore into a new cluster.
+async fn add_shared(node: &Node, keeper: Keeper, options: &[&str], line: &[String]) {
+    let options = [options, &["--sharing", "shared"]].concat();
+    node.add_server_with(keeper.name(), &options, line).await;
 }
