@@ -89,10 +89,10 @@ async fn a_shared_process_asks_its_callers_at_every_node_or_names_the_option() {
     );
     for node in &cluster.nodes {
         let advice = async || {
-            node.cli(&["status"])
+            node.cli(&["server", "show", "desk"])
                 .await
                 .stdout
-                .contains("desk: the process asks")
+                .contains("The process asks")
                 .then_some(())
         };
         eventually("the advice", PATIENCE, advice).await;
