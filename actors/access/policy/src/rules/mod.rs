@@ -16,7 +16,8 @@
 //! - [`after`]: rules that depend on what the caller has read
 //! - [`caller`]: a principal with its key, user and groups; [`pinned`]: callers that are named outside rules
 //! - [`condition`]: conditions on arguments and callers, in CEL; [`condition_arguments`]: the arguments that they read;
-//!   [`condition_paths`]: their function for paths; [`condition_operators`]: comparisons that fail instead of answering "false"
+//!   [`condition_paths`]: their function for paths; [`condition_operators`]: comparisons that fail instead of answering "false";
+//!   [`condition_values`]: JSON as their values
 //! - [`explanation`]: rules for single tools of a server, and rules that depend on arguments, for `troupe access explain`
 //! - [`handle`]: the current policy, and notifications of its changes
 //!
@@ -30,6 +31,7 @@ pub(crate) mod condition;
 pub(crate) mod condition_arguments;
 mod condition_operators;
 pub(crate) mod condition_paths;
+mod condition_values;
 pub(crate) mod decision;
 mod explanation;
 pub(crate) mod handle;
