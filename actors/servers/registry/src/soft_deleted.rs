@@ -62,9 +62,6 @@ pub struct SoftDeleted {
     /// For each server, the origin for which the accounts were given.
     pub(crate) origins: BTreeMap<String, String>,
     pub user: Option<User>,
-    /// Whether the allow rules of a removed server have gone too. That is a second write, which release 0.6 does not make.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) is_finished: bool,
 }
 
 impl SoftDeleted {
@@ -84,7 +81,6 @@ impl SoftDeleted {
             has_personal_default: false,
             origins: BTreeMap::new(),
             user: None,
-            is_finished: false,
         }
     }
 
@@ -141,33 +137,6 @@ impl SoftDeletedTree {
             }
         }
         Ok(all)
-    }
-
-    /// The removals of servers whose allow rules may still exist.
-    ///
-    /// # Errors
-    /// When the store cannot read.
-    pub fn unfinished_removals(&self) -> Result<Vec<SoftDeleted>, StoreError> {
-        let mut found = self.all()?;
-        found.retain(|summary| summary.reason == DeletionReason::ServerRemoved && !summary.is_finished);
-        Ok(found)
-    }
-
-    /// Notes that the batch removes the allow rules of a removed server. It fails if another node does so first.
-    ///
-    /// # Errors
-    /// When the store cannot read.
-    pub fn finish_removal(&self, batch: &mut RecordBatch, removal: &SoftDeleted) -> Result<(), StoreError> {
-        let key = format!("summary/{}", removal.id);
-        let known = self.tree.get_versioned(&key)?;
-        self.tree
-            .guard_into(batch, &key, known.as_ref().map(|known| known.version));
-        if let Some(DeletedRecord::Summary(mut summary)) = known.map(|known| known.value) {
-            summary.is_finished = true;
-            self.tree
-                .put_into(batch, &key, &DeletedRecord::Summary(summary))?;
-        }
-        Ok(())
     }
 
     pub(crate) fn folders(&self) -> Result<impl Iterator<Item = String> + use<>, StoreError> {

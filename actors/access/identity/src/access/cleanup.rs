@@ -15,9 +15,6 @@ impl AccessActor {
         if let Err(error) = self.clean_up_grants().await {
             tracing::warn!(%error, "cannot remove the expired grants of OAuth clients");
         }
-        if let Err(error) = self.finish_removals().await {
-            tracing::warn!(%error, "cannot remove the allow rules of a removed server");
-        }
     }
 
     /// Stores times of last use, and removes expired sessions and login codes.

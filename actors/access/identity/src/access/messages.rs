@@ -113,7 +113,7 @@ pub enum AccessMessage {
 /// Authenticates callers, and changes keys and sessions. Cheap to clone.
 #[derive(Clone)]
 pub struct AccessHandle {
-    mailbox: Mailbox<AccessMessage>,
+    pub(super) mailbox: Mailbox<AccessMessage>,
     pub(super) view: Arc<ArcSwap<AccessView>>,
     policy: PolicyHandle,
     pub(super) trees: AccessTrees,

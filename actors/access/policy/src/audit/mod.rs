@@ -15,7 +15,7 @@
 //! # Layout
 //! - `act`: who causes a write; `kinds`: the entry for a changed record; `hook`: the entries of a write; `restore`: those of a restore
 //! - `record`, `chain`, `verify`: the chain's format, its changes, its check; `tallies`: bounds for callers
-//! - `messages`, `state`: the handle, and the events that wait; `query`: reading both parts; `erase`: pseudonyms
+//! - `messages`, `state`: the handle, and the events that wait; `query`: reading both parts; `removed_servers`: times of removals; `erase`: pseudonyms
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -41,6 +41,7 @@ mod kinds;
 mod messages;
 mod query;
 mod record;
+mod removed_servers;
 mod restore;
 mod state;
 mod tallies;
@@ -56,6 +57,7 @@ pub use erase::PastUsers;
 pub use error::AuditError;
 pub use messages::{AuditHandle, AuditMessage, NewAuditEvent};
 pub use record::ChainHead;
+pub use removed_servers::server_removals_since;
 pub use restore::{AuditedRecords, BY_RESTORE};
 pub use withdrawals::Withdrawals;
 

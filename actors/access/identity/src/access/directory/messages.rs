@@ -86,6 +86,7 @@ pub enum DirectoryMessage {
         reply: DirectoryChanged<()>,
     },
     FinishRemovals {
+        removals: Vec<(String, troupe_protocol::time::Timestamp)>,
         reply: DirectoryChanged<()>,
     },
     FollowUpgrade {

@@ -94,7 +94,9 @@ impl AccessActor {
                 is_removed,
                 reply,
             } => reply.send(self.forget_server(&name, is_removed).await),
-            DirectoryMessage::FinishRemovals { reply } => reply.send(self.finish_removals().await),
+            DirectoryMessage::FinishRemovals { removals, reply } => {
+                reply.send(self.finish_removals(removals).await)
+            }
             DirectoryMessage::FollowUpgrade {
                 has_older_nodes,
                 reply,

@@ -1,10 +1,16 @@
 //! Takes a removed server out of the rules, the groups and the default, so that a later server of its name inherits nothing.
 //!
-//! That is a second write. The registry's record of the removal says whether it was made, so any node can make up for it.
+//! That is a second write, which a node may die before, and which release 0.6 does not make. The audit log has the time of each
+//! removal, and so tells the rules that were left behind from those that were written in advance.
 
+use std::collections::BTreeMap;
+
+use troupe_policy::Policy;
+use troupe_policy::audit::server_removals_since;
 use troupe_protocol::access::{AccessRule, RuleEffect, RuleId};
+use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
-use troupe_runtime::acting;
+use troupe_runtime::{AskError, acting, blocking};
 use troupe_store::{RecordBatch, StoreError};
 
 use super::DirectoryMessage;
@@ -31,6 +37,28 @@ impl UserDirectory {
 }
 
 impl DirectoryTrees {
+    /// The servers that an allow rule from before their removal still names, with the time of that removal. Blocks.
+    fn unfinished_removals(&self, policy: &Policy) -> Result<Vec<(String, Timestamp)>, StoreError> {
+        let stored = self.stored_servers()?;
+        let mut oldest_rules: BTreeMap<&str, Timestamp> = BTreeMap::new();
+        for rule in policy
+            .rules()
+            .filter(|rule| rule.definition.effect == RuleEffect::Allow)
+        {
+            let names = rule.definition.servers.iter();
+            for name in names.filter(|name| !stored.contains(*name) && ServerName::new(name).is_ok()) {
+                let oldest = oldest_rules.entry(name).or_insert(rule.created_at);
+                *oldest = rule.created_at.min(*oldest);
+            }
+        }
+        let Some(since) = oldest_rules.values().min() else {
+            return Ok(Vec::new());
+        };
+        let mut removals = server_removals_since(self.store(), *since)?;
+        removals.retain(|name, at| oldest_rules.get(name.as_str()).is_some_and(|oldest| oldest <= at));
+        Ok(removals.into_iter().collect())
+    }
+
     /// Leaves the allow rules.
     fn forget_server(
         &self,
@@ -77,31 +105,27 @@ impl AccessActor {
             // The rules that a new server finds were written for it in advance.
             if is_removed {
                 trees.remove_from_allow_rules(batch, directory, name, None)?;
-                let removals = trees.soft_deleted.unfinished_removals()?;
-                for removal in removals.iter().filter(|removal| removal.name == name) {
-                    trees.soft_deleted.finish_removal(batch, removal)?;
-                }
             }
             Ok(())
         })
         .await
     }
 
-    pub(in crate::access) async fn finish_removals(&mut self) -> Result<(), AccessError> {
+    pub(super) async fn finish_removals(
+        &mut self,
+        removals: Vec<(String, Timestamp)>,
+    ) -> Result<(), AccessError> {
         // A batch for each, because two servers may share a rule.
-        for _ in self.trees.directory.soft_deleted.unfinished_removals()? {
+        for (name, removed_at) in &removals {
             self.change(|access, batch| {
                 let directory = access.state.directory();
                 let trees = &access.trees.directory;
-                let Some(removal) = trees.soft_deleted.unfinished_removals()?.pop() else {
-                    return Ok(());
-                };
-                // A server that a restore or release 0.6 has brought back keeps its callers.
-                if !trees.stored_servers()?.contains(&removal.name) {
-                    trees.forget_server(batch, directory, &removal.name)?;
-                    trees.remove_from_allow_rules(batch, directory, &removal.name, Some(removal.at))?;
+                // A server that was added or restored meanwhile keeps its callers.
+                if !trees.stored_servers()?.contains(name) {
+                    trees.forget_server(batch, directory, name)?;
+                    trees.remove_from_allow_rules(batch, directory, name, Some(*removed_at))?;
                 }
-                Ok(trees.soft_deleted.finish_removal(batch, &removal)?)
+                Ok(())
             })
             .await?;
         }
@@ -128,17 +152,18 @@ impl AccessHandle {
     /// # Errors
     /// When the store fails.
     pub async fn finish_removals(&self) -> Result<(), AccessError> {
-        if self
-            .trees
-            .directory
-            .soft_deleted
-            .unfinished_removals()?
-            .is_empty()
-        {
+        let trees = self.trees.directory.clone();
+        let policy = self.policy().load_full();
+        let removals = blocking(move || trees.unfinished_removals(&policy)).await;
+        let removals = removals.map_err(|_| AskError::NoReply {
+            actor: self.mailbox.path().clone(),
+            message: "finish_removals",
+        })??;
+        if removals.is_empty() {
             return Ok(());
         }
         // For the audit log: the caller has not removed these servers.
-        let finishing = self.change_directory(|reply| DirectoryMessage::FinishRemovals { reply });
+        let finishing = self.change_directory(|reply| DirectoryMessage::FinishRemovals { removals, reply });
         acting::within(None, finishing).await
     }
 }

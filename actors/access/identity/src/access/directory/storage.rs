@@ -6,7 +6,6 @@ use troupe_policy::ServerDefaults;
 use troupe_protocol::access::{
     AccessDefault, AccessRule, Group, RuleApprover, RuleCaller, RuleId, User, UserId,
 };
-use troupe_registry::SoftDeletedTree;
 use troupe_store::life_cycle::{Audit, AuditedKind, LifeCycle, PersonalData, Restore};
 use troupe_store::{RecordBatch, RecordChange, ReplicatedTree, Store, StoreError};
 
@@ -145,7 +144,6 @@ pub(in crate::access) struct DirectoryTrees {
     proofs: ReplicatedTree<ProofRecord>,
     barred: ReplicatedTree<UserId>,
     pub provisioned: ProvisionedTrees,
-    pub soft_deleted: SoftDeletedTree,
 }
 
 impl DirectoryTrees {
@@ -161,7 +159,6 @@ impl DirectoryTrees {
             proofs: store.replicated(PROOFS_TREE, SCHEMA, PROOFS_LIFE_CYCLE),
             barred: store.replicated(BARRED_TREE, SCHEMA, BARRED_LIFE_CYCLE),
             provisioned: ProvisionedTrees::open(store),
-            soft_deleted: SoftDeletedTree::new(store),
         }
     }
 
@@ -419,7 +416,6 @@ impl DirectoryTrees {
             .put_into(batch, COPY_KEY, &AccessDefault::for_admins().into())
     }
 
-    #[cfg(test)]
     pub fn store(&self) -> &Store {
         &self.store
     }

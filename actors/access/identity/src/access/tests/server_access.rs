@@ -23,14 +23,18 @@ fn allowed(access: &AccessHandle) -> BTreeSet<String> {
         .collect()
 }
 
-/// The record of a removal as release 0.6 writes it.
+/// The audit entry that is part of a removal's write.
 async fn note_removal(store: &Store, server: &str, at: Timestamp) {
-    let summary = json!({ "summary": {
-        "id": server, "reason": "server_removed", "name": server, "at": at, "accounts": 0, "has_login": false,
-        "secrets": 0, "folder": null, "registered_at": null, "origins": {}, "user": null,
-    } });
-    let tree = store.replicated::<Value>("set_aside", 1, LifeCycle::TEST);
-    tree.put(&format!("summary/{server}"), &summary).await.unwrap();
+    let id = troupe_protocol::access::AuditId::from_ulid(ulid::Ulid::from_parts(
+        at.unix_ms().try_into().unwrap(),
+        server.len() as u128,
+    ));
+    let record = json!({
+        "common": { "id": id, "at": at, "principal": "admin", "role": "admin", "action": "", "subject": "", "outcome": "succeeded" },
+        "entries": [{ "action": "server.remove", "subject": server }], "salt": "", "previous": null,
+    });
+    let tree = store.replicated::<Value>("audit_chain", 1, LifeCycle::TEST);
+    tree.put(&id.to_string(), &record).await.unwrap();
 }
 
 #[tokio::test]
@@ -48,10 +52,6 @@ async fn an_unfinished_removal_loses_its_allow_rules_once() {
 
     access.finish_removals().await.unwrap();
     assert_eq!(allowed(&access), ["later,wiki", "shop"].map(str::to_owned).into());
-    assert_eq!(
-        access.trees.directory.soft_deleted.unfinished_removals().unwrap(),
-        []
-    );
     let _ = root.shutdown().await;
 }
 
