@@ -3,6 +3,7 @@
 //! - [`member`]: nodes as the log knows them, and the membership at an epoch
 //! - [`address`]: where placed actors belong (rendezvous hashing)
 //! - [`placement`]: the nodes of server processes, and the labels of nodes
+//! - [`unit`](mod@unit): what a placement places: a server's first process, or a share of its people
 //! - [`rebalance`]: the request to spread the servers over the nodes, and its result
 //! - [`format`]: what the members of a cluster can all read
 //! - [`frame`]: what two nodes say over a link, as bytes
@@ -16,6 +17,7 @@ pub mod member;
 pub mod placement;
 pub mod rebalance;
 pub mod status;
+pub mod unit;
 pub mod varint;
 
 pub use address::{Address, EntityKind};
@@ -33,3 +35,4 @@ pub use status::{
     ClusterStatus, ClusterWarning, Compactions, LinkState, LinkStatus, LogStatus, MemberStatus,
     NodeCompaction, OutdatedMember,
 };
+pub use unit::{PlacementUnit, Share, server_in};

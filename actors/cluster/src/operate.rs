@@ -143,7 +143,9 @@ impl<'a> ClusterOperations<'a> {
         }
         let mut named = Vec::new();
         for server in servers.iter().take(SERVERS_NAMED_MAX) {
-            let reason = membership.placements[server].stays.as_deref();
+            let mut placements = membership.placements_of(server).map(|(_, placement)| placement);
+            let staying = placements.find(|placement| placement.nodes.contains(&node));
+            let reason = staying.and_then(|placement| placement.stays.as_deref());
             named.push(format!(
                 "{server} ({})",
                 reason.unwrap_or("its move has not finished")

@@ -144,12 +144,20 @@ impl Setups {
         if dependents.has_login {
             words.push("a login".to_owned());
         }
-        if let Some(files) = troupe_placement::home_of(&self.parts.store, dependents) {
-            words.push(match files.copied_bytes() {
-                Some(bytes) => format!("a home folder of {} MB", bytes.div_ceil(1_000_000)),
-                None => "a home folder".to_owned(),
-            });
-        }
+        let homes = troupe_placement::homes_of(&self.parts.store, dependents);
+        let folders = match homes.len() {
+            0 => None,
+            1 => Some("a home folder"),
+            _ => Some("home folders"),
+        };
+        let bytes: Option<u64> = homes
+            .iter()
+            .map(troupe_placement::FilesRecord::copied_bytes)
+            .sum();
+        words.extend(folders.map(|folders| match bytes {
+            Some(bytes) => format!("{folders} of {} MB", bytes.div_ceil(1_000_000)),
+            None => folders.to_owned(),
+        }));
         if dependents.user.is_some() {
             words.push("the access to chats and documents".to_owned());
         }

@@ -387,9 +387,9 @@ pub struct UpstreamConfig {
     pub long_calls_per_caller_max: Bounded<1, 2_000>,
     /// How long the result of a long call is kept if its caller has not received it.
     pub long_call_result_age_ms_max: Bounded<SECOND_MS, { 30 * 24 * HOUR_MS }>,
-    /// Minimum time for which a process stays on the node that took it over, after its former node has returned.
+    /// Time for which a node must be up before its servers return to it, and before sleeping people move to it.
     pub move_back_after_ms: Bounded<0, { 24 * HOUR_MS }>,
-    /// Maximum size of a sandboxed server's private home folders that is copied to a second node and into backups.
+    /// Maximum size of one private home folder that is copied to a second node and into backups.
     pub home_bytes_max: Bounded<KIB, { 64 * 1024 * MIB }>,
     /// Time without any response after which a process is replaced; 0 for never.
     pub hang_timeout_ms: Bounded<0, { 24 * HOUR_MS }>,

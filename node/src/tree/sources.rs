@@ -7,7 +7,7 @@ use secrecy::SecretString;
 use tokio_stream::wrappers::BroadcastStream;
 use troupe_adapters::openapi::{DescriptionStore, DocumentError};
 use troupe_outbound::sources::{
-    RegisteredServer, SecretChange, SecretFailure, SecretSource, ServerChange, ServerSource,
+    PeopleInShares, RegisteredServer, SecretChange, SecretFailure, SecretSource, ServerChange, ServerSource,
 };
 use troupe_outbound::{ConnectOptions, EraPolicy, FilePersistence, PersonalProcess};
 use troupe_protocol::failure::{Failure, FailureRemedy};
@@ -57,6 +57,10 @@ impl ServerSource for RegisteredServers {
 
     fn personal_process(&self, name: &ServerName) -> Option<Arc<PersonalProcess>> {
         self.0.personal_process(name)
+    }
+
+    fn people_in_shares(&self, name: &ServerName) -> PeopleInShares {
+        self.0.people_in_shares(name)
     }
 
     fn has_default_sharing(&self, name: &ServerName) -> bool {

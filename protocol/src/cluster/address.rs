@@ -75,10 +75,11 @@ impl Address {
         if self.kind != EntityKind::Upstream {
             return None;
         }
-        match self.key.split_once('/') {
+        // The key of a person's process begins with that of its placement.
+        match self.key.rsplit_once('/') {
             None => placements.get(&self.key).map(|placement| &**placement),
-            Some((server, _)) => {
-                let placement = placements.get(server)?;
+            Some((unit, _)) => {
+                let placement = placements.get(unit)?;
                 (!placement.spreads_people).then_some(&**placement)
             }
         }
@@ -141,21 +142,24 @@ impl Address {
 
     /// FNV-1a over the address as text.
     fn hash(&self) -> u64 {
-        let bytes = self.kind.as_str().bytes().chain(*b"/").chain(self.key.bytes());
-        fnv(0xcbf2_9ce4_8422_2325, bytes)
+        fnv(self.kind.as_str().bytes().chain(*b"/").chain(self.key.bytes()))
     }
 }
 
 /// FNV-1a over address and node, followed by a finalizer (`splitmix64`). Without the finalizer, similar keys would
 /// accumulate on one node. All nodes of a cluster must compute the same weights.
 fn weight(address: u64, node: NodeId) -> u64 {
-    let hash = fnv(address, node.as_ulid().0.to_be_bytes().into_iter());
+    let hash = continue_fnv(address, node.as_ulid().0.to_be_bytes().into_iter());
     let hash = (hash ^ (hash >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     let hash = (hash ^ (hash >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
     hash ^ (hash >> 31)
 }
 
-fn fnv(start: u64, bytes: impl Iterator<Item = u8>) -> u64 {
+pub(super) fn fnv(bytes: impl Iterator<Item = u8>) -> u64 {
+    continue_fnv(0xcbf2_9ce4_8422_2325, bytes)
+}
+
+fn continue_fnv(start: u64, bytes: impl Iterator<Item = u8>) -> u64 {
     bytes.fold(start, |hash, byte| {
         (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
     })
@@ -283,6 +287,26 @@ mod tests {
         for (state, owner) in [(MemberState::Draining, Some(d)), (MemberState::Down, None)] {
             membership.members.get_mut(&d).unwrap().state = state;
             assert_eq!(address("s").owner(&membership), owner);
+        }
+    }
+
+    #[test]
+    fn a_share_has_a_placement_of_its_own() {
+        let mut membership = membership(3);
+        let [a, b] = [1, 2].map(|number| NodeId::from_ulid(ulid::Ulid(number)));
+        let at = Timestamp::from_unix_ms(0);
+        let on = |key: &str, node| {
+            (
+                key.to_owned(),
+                Placement::new(at, vec![node], String::new(), at).into(),
+            )
+        };
+        membership.placements = BTreeMap::from([on("s", a), on("s/7", b)]).into();
+        for (key, node) in [("s", a), ("s/ada", a), ("s/7/bob", b)] {
+            assert_eq!(
+                Address::new(EntityKind::Upstream, key).owner(&membership),
+                Some(node)
+            );
         }
     }
 

@@ -9,7 +9,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use utoipa::ToSchema;
 
 use super::format::ClusterFormat;
-use super::placement::{NodeLabels, Placements};
+use super::placement::{NodeLabels, Placement, Placements};
+use super::unit::Share;
 use crate::id::{InvalidId, NodeId, travels_as_string};
 use crate::time::Timestamp;
 
@@ -209,13 +210,25 @@ impl Membership {
 
     /// The names of the servers that have a process or its files on this member.
     pub fn servers_on(&self, node: NodeId) -> Vec<String> {
-        let mut servers = Vec::new();
-        for (server, placement) in self.placements.iter() {
+        let mut servers = BTreeSet::new();
+        for (unit, placement) in self.placements.iter() {
             if placement.nodes.contains(&node) {
-                servers.push(server.clone());
+                servers.insert(super::server_in(unit).to_owned());
             }
         }
-        servers
+        servers.into_iter().collect()
+    }
+
+    /// The placements of a server's first process and of the shares of its people.
+    pub fn placements_of(&self, server: &str) -> impl Iterator<Item = (Option<Share>, &Placement)> {
+        let first = self.placements.get(server).map(|placement| (None, &**placement));
+        // The digit 0 follows the slash.
+        let shares = self.placements.range(format!("{server}/")..format!("{server}0"));
+        let shares = shares.filter_map(|(key, placement)| {
+            let (_, share) = key.split_once('/')?;
+            Some((Some(share.parse().ok()?), &**placement))
+        });
+        first.into_iter().chain(shares)
     }
 
     /// The newest format that every member supports. Members that are down count, too, because they read the data when

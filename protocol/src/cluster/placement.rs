@@ -25,10 +25,10 @@ pub struct NodeLabels {
     pub zone: Option<String>,
 }
 
-/// The placements by the names of their servers. Shared, because each epoch has a copy.
+/// The placements by the [keys](super::PlacementUnit::key) of their units. Shared, because each epoch has a copy.
 pub type Placements = Arc<BTreeMap<String, Arc<Placement>>>;
 
-/// The nodes of a server that is a process.
+/// The nodes of a server that is a process, or of a share of its people.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Placement {
     /// Tells the server from an earlier one of the same name.
@@ -136,7 +136,7 @@ impl Placement {
 /// A change of one placement. It has no effect unless the placement still has the revision on which it was decided.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlacementChange {
-    /// The name of the server.
+    /// The key of the placement.
     pub server: String,
     /// 0 if the server had no placement.
     pub decided_on: u64,

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::Share;
 use crate::server::ServerName;
 
 /// Request to spread the servers with a command evenly over the nodes that are up.
@@ -42,18 +43,24 @@ impl RebalanceReport {
         self.staying
             .retain(|earlier| earlier.cause.is_about_files() && !is_listed(earlier));
         self.staying.extend(later);
-        let has_moved =
-            |staying: &StayingServer| self.moved.iter().any(|moved| moved.server == staying.server);
+        let has_moved = |staying: &StayingServer| {
+            self.moved
+                .iter()
+                .any(|moved| moved.server == staying.server && moved.share.is_none())
+        };
         self.staying.retain(|staying| !has_moved(staying));
         self.staying.sort_by(|one, other| one.server.cmp(&other.server));
     }
 }
 
-/// The move of one server.
+/// The move of one server, or of a share of its people.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct RebalanceMove {
     /// Name of the server.
     pub server: ServerName,
+    /// The share of the server's people that moves; absent for its first process.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub share: Option<Share>,
     /// Name of the node that it leaves.
     pub from: String,
     /// Name of its next node.

@@ -47,7 +47,7 @@ pub struct Operation {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_agent_defaults: bool,
     /// Whether further people get their own home folders, and by default their own processes. True for every command once all
-    /// nodes have format 7, except for one that separated its callers before: their files stay where they are.
+    /// nodes have format 7.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_personal_default: bool,
     /// Names of the client's HTTP headers that the server gets, in lower case.
@@ -73,6 +73,10 @@ pub struct Operation {
     /// Whether a command runs once more for each set of client capabilities. Default: all clients use the same process.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub process_per_capabilities: bool,
+    /// Whether the processes of further people run the command as it is: without what its recipe changes for them, and in the
+    /// node's home folder unless they have a sandbox. Applies only with a `sharing` or `accounts` that separates callers.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub as_is: bool,
     /// Generation of MCP in which the server is called. Absent for a URL without a choice.
     pub generation: Option<McpGeneration>,
     /// Certificates in PEM format that are trusted for this server: of its authority, or its own.
@@ -133,7 +137,12 @@ impl Operation {
 
     /// Whether the server is a command that still lacks the default of a process for each person.
     pub fn awaits_personal_default(&self) -> bool {
-        self.is_process() && !self.has_personal_default && !self.separates_callers()
+        self.is_process() && !self.has_personal_default
+    }
+
+    /// Whether the processes with personal homes are placed in shares of the people.
+    pub fn has_shares(&self) -> bool {
+        self.has_personal_default && !self.stateless
     }
 
     /// Whether an option gives people their own connections or processes.

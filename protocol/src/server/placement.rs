@@ -1,5 +1,7 @@
 //! Where a server that is a process runs, as people see and change it.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -9,8 +11,11 @@ use crate::time::Timestamp;
 /// The nodes of a server that is a process, and the state of its files.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ServerPlacement {
-    /// Names of the nodes that run the server.
+    /// Names of the nodes that run the server's first process, or its replicas.
     pub nodes: Vec<String>,
+    /// Number of people whose home folders each node has, by the node's name. Their processes run there.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub people: BTreeMap<String, u32>,
     /// Why the server is on these nodes.
     pub reason: String,
     /// Name of the node to which the server returns; absent for a stateless server.
@@ -42,7 +47,8 @@ pub struct DataPath {
     pub binds_in_sandbox: bool,
 }
 
-/// Request to make another node the home of a server, and to move the server there.
+/// Request to make another node the home of a server, and to move its first process there. The shares of its people that wait
+/// for a node move too; if only they wait, the first process stays.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ServerMove {

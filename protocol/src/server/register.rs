@@ -88,6 +88,9 @@ pub struct NewServer {
     pub calls_max: Option<u32>,
     /// Whether a command runs once more for each set of client capabilities. Default: all clients use the same process.
     pub process_per_capabilities: Option<bool>,
+    /// Whether the processes of further people run the command as it is: without what its recipe changes for them, and in the
+    /// node's home folder unless they have a sandbox. Applies only with a `sharing` or `accounts` that separates callers.
+    pub as_is: Option<bool>,
     /// Generation of MCP in which the server is called, if it has both. Default: `auto`.
     pub generation: Option<McpGeneration>,
     /// Certificates in PEM format that are trusted for this server: of its authority, or its own.
@@ -217,6 +220,9 @@ pub struct ServerPatch {
     pub calls_max: Option<u32>,
     /// Whether a command runs once more for each set of client capabilities.
     pub process_per_capabilities: Option<bool>,
+    /// Whether the processes of further people run the command as it is: without what its recipe changes for them, and in the
+    /// node's home folder unless they have a sandbox. Applies only with a `sharing` or `accounts` that separates callers.
+    pub as_is: Option<bool>,
     /// Generation of MCP in which the server is called, if it has both.
     pub generation: Option<McpGeneration>,
     /// Certificates in PEM format that are trusted for this server: of its authority, or its own; empty for none.

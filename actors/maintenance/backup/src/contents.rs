@@ -80,7 +80,13 @@ impl RecordCounts {
         let is_incomplete = |files: &&Vec<BlobId>| !files.iter().all(&has_file);
         let has_archive = |home: &SavedHome| home.archive().is_some_and(&has_file);
         ContentCounts {
-            homes: self.homes.iter().filter(|home| has_archive(home)).count() as u64,
+            homes: self
+                .homes
+                .iter()
+                .filter(|home| has_archive(home))
+                .map(|home| &home.server)
+                .collect::<HashSet<_>>()
+                .len() as u64,
             homes_incomplete: self.incomplete_homes(&has_file).len() as u64,
             servers_with_outside_files: self.servers_with(FilePlaces::Outside).count() as u64,
             records: self.records,

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 use troupe_connections::health::HealthHandle;
+use troupe_protocol::cluster::PlacementUnit;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::health::HealthStatus;
 use troupe_protocol::server::{ServerEntry, ServerName, ServerPatch, Transport};
@@ -158,7 +159,10 @@ impl CheckedChange {
         let homes = parts.placement.snapshots(&way_back.former.entry).zip(snapshot);
         let homes = homes.filter(|(homes, at)| homes.folder(*at).exists());
         let is_unrestored = way_back.keeps_undo;
-        let processes = parts.upstreams.local_servers().processes(&self.name);
+        let processes = parts
+            .upstreams
+            .local_servers()
+            .processes(&PlacementUnit::first(&self.name));
         // The former package must not start on files that the failed one has converted.
         let held = processes.hold_starts().await;
         let taken_back = parts.registry.take_back(way_back).await?;

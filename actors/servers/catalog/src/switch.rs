@@ -12,6 +12,7 @@ use tokio::task::JoinSet;
 use troupe_outbound::UpstreamError;
 use troupe_placement::{CALLS_END_TIMEOUT, HomeSnapshots, PlacementError};
 use troupe_protocol::access::SecretTemplate;
+use troupe_protocol::cluster::PlacementUnit;
 use troupe_protocol::error::Coded;
 use troupe_protocol::server::{LastUpgrade, ServerEntry};
 use troupe_protocol::time::Timestamp;
@@ -74,7 +75,10 @@ impl VersionSwitch {
         }
         let way_back = self.way_back(&installation).await?;
         let homes = parts.placement.snapshots(&self.former);
-        let processes = parts.upstreams.local_servers().processes(&self.former.name);
+        let processes = parts
+            .upstreams
+            .local_servers()
+            .processes(&PlacementUnit::first(&self.former.name));
         let held = processes.hold_starts().await;
         self.save(installation).await?;
         let mut notes = Vec::new();

@@ -31,10 +31,19 @@ impl Default for PersonalProcess {
 }
 
 impl PersonalProcess {
+    /// Whether the person does not get the administrator's value of this option or variable.
+    pub fn replaces(&self, input: &str) -> bool {
+        self.replaced_inputs().any(|replaced| replaced == input)
+    }
+
+    fn replaced_inputs(&self) -> impl Iterator<Item = &String> {
+        let data_inputs = self.data_places.iter().map(|(input, _)| input);
+        self.withheld.iter().chain(data_inputs)
+    }
+
     /// Changes the administrator's arguments and variables to those of the person with this home.
     pub fn adapt(&self, args: &mut Vec<String>, env: &mut BTreeMap<String, SecretString>, home: &Path) {
-        let data_inputs = self.data_places.iter().map(|(input, _)| input);
-        for input in self.withheld.iter().chain(data_inputs) {
+        for input in self.replaced_inputs() {
             if is_option(input) {
                 remove_option(args, input);
             } else {

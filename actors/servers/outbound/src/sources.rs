@@ -56,6 +56,15 @@ impl SecretChange {
     }
 }
 
+/// Whose own processes of a command are placed in shares, apart from its first process.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum PeopleInShares {
+    Nobody,
+    /// The node's administrator has the node's home.
+    FurtherPeople,
+    Everybody,
+}
+
 /// The registered servers.
 pub trait ServerSource: Send + Sync + 'static {
     /// The server with this name, from memory.
@@ -72,6 +81,10 @@ pub trait ServerSource: Send + Sync + 'static {
     /// What each person but the node's administrator gets of a command, if they have their own processes.
     fn personal_process(&self, _name: &ServerName) -> Option<Arc<PersonalProcess>> {
         None
+    }
+
+    fn people_in_shares(&self, _name: &ServerName) -> PeopleInShares {
+        PeopleInShares::Nobody
     }
 
     /// Whether Troupe decides what callers share: the server was registered without a choice.

@@ -1,11 +1,11 @@
 //! What the parts of this crate use on one node.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::sync::Semaphore;
+use tokio::sync::{Notify, Semaphore};
 use tokio::time::Instant;
 use troupe_blobs::BlobService;
 use troupe_cluster::{ActorLocation, ClusterHandle};
@@ -13,7 +13,8 @@ use troupe_connections::upstream::UpstreamsHandle;
 use troupe_identity::access::AccessHandle;
 use troupe_monitoring::events::EventsHandle;
 use troupe_protocol::api::{Severity, Warning};
-use troupe_protocol::cluster::{Address, EntityKind, Epoch, Placement, PlacementChange};
+use troupe_protocol::cluster::PlacementUnit;
+use troupe_protocol::cluster::{Address, EntityKind, Epoch, Placement, PlacementChange, Share};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::{ServerEntry, ServerName, Transport};
 use troupe_protocol::time::Timestamp;
@@ -32,6 +33,8 @@ use crate::record::{FilesRecord, open_trees};
 const INSTALLATIONS_MAX: usize = 4;
 /// How many homes it copies at the same time.
 const COPIES_MAX: usize = 16;
+/// How many shares it takes over at the same time.
+const SHARE_MOVES_MAX: usize = 16;
 
 /// What the placement of servers works with.
 pub struct PlacementDependencies {
@@ -56,9 +59,13 @@ pub(crate) struct PlacementContext {
     parts: PlacementDependencies,
     pub own: NodeId,
     pub files: ReplicatedTree<FilesRecord>,
-    local: Mutex<HashMap<ServerName, Arc<LocalServer>>>,
+    local: Mutex<HashMap<PlacementUnit, Arc<LocalServer>>>,
     pub copying: Semaphore,
     pub installing: Semaphore,
+    pub moving_shares: Semaphore,
+    /// On the leader: the shares without a placement whose first person waits.
+    pub wanted_shares: Mutex<BTreeSet<PlacementUnit>>,
+    pub share_wanted: Notify,
     pub balance_note: Mutex<Option<BalanceNote>>,
     pub usage: Mutex<UsageLedger>,
 }
@@ -78,7 +85,7 @@ impl std::ops::Deref for PlacementContext {
     }
 }
 
-/// What this node remembers of a server. Cached.
+/// What this node remembers of a unit. Cached.
 #[derive(Default)]
 pub(crate) struct LocalServer {
     /// Shared while homes are read, and exclusive while they are replaced or removed.
@@ -108,18 +115,21 @@ impl PlacementContext {
             local: Mutex::default(),
             copying: Semaphore::new(COPIES_MAX),
             installing: Semaphore::new(INSTALLATIONS_MAX),
+            moving_shares: Semaphore::new(SHARE_MOVES_MAX),
+            wanted_shares: Mutex::default(),
+            share_wanted: Notify::new(),
             balance_note: Mutex::default(),
             usage: Mutex::default(),
             parts,
         }
     }
 
-    pub fn local(&self, name: &ServerName) -> Arc<LocalServer> {
+    pub fn local(&self, name: &PlacementUnit) -> Arc<LocalServer> {
         Arc::clone(self.local.lock().entry(name.clone()).or_default())
     }
 
     /// The state for the claim with this number.
-    pub fn copy_state(&self, name: &ServerName, claims: u64) -> Arc<CopyState> {
+    pub fn copy_state(&self, name: &PlacementUnit, claims: u64) -> Arc<CopyState> {
         let local = self.local(name);
         let mut state = local.copy_state.lock();
         if state.claims != claims {
@@ -136,7 +146,7 @@ impl PlacementContext {
         let registry = self.registry.view();
         let mut local = self.local.lock();
         let count_before = local.len();
-        local.retain(|name, _| registry.entry(name.as_str()).is_some());
+        local.retain(|name, _| registry.entry(name.server.as_str()).is_some());
         // Their folders may be gone, which have named their copies.
         if local.len() < count_before {
             self.blobs.sweep_soon();
@@ -148,56 +158,155 @@ impl PlacementContext {
         ServerRequirements::of(entry, |key| self.files.get(key).ok().flatten())
     }
 
-    pub fn needs(&self, name: &ServerName) -> Option<ServerRequirements> {
-        self.needs_of(&*self.registry.view().get(name.as_str())?)
+    fn needs_of_share(
+        &self,
+        entry: &ServerEntry,
+        first: &ServerRequirements,
+        share: Share,
+    ) -> ServerRequirements {
+        let personal = self.registry.personal_process(&entry.name);
+        let first_node = self.placement_of(first).map(|placement| placement.nodes[0]);
+        first.of_share(share, entry, personal.as_deref(), first_node, |key| {
+            self.files.get(key).ok().flatten()
+        })
     }
 
-    /// Whether a write to a disk would still tell something about the server's files.
+    pub fn needs(&self, name: &PlacementUnit) -> Option<ServerRequirements> {
+        let entry = self.registry.view().get(name.server.as_str())?;
+        let first = self.needs_of(&entry)?;
+        match name.share {
+            Some(share) => entry
+                .operation
+                .has_shares()
+                .then(|| self.needs_of_share(&entry, &first, share)),
+            None => Some(first),
+        }
+    }
+
+    /// The shares of a server that have a placement or a record. The others are empty.
+    pub fn shares_of(&self, server: &ServerName) -> Vec<ServerRequirements> {
+        let entry = self.registry.view().get(server.as_str());
+        let entry = entry.filter(|entry| entry.operation.has_shares());
+        let Some((first, entry)) = entry.and_then(|entry| Some((self.needs_of(&entry)?, entry))) else {
+            return Vec::new();
+        };
+        let membership = self.cluster.membership();
+        let mut shares: BTreeSet<Share> = membership
+            .placements_of(server.as_str())
+            .filter_map(|(share, _)| share)
+            .collect();
+        for key in self
+            .files
+            .keys_with_prefix(&format!("{}/", first.key()))
+            .flatten()
+        {
+            shares.extend(
+                key.rsplit('/')
+                    .next()
+                    .and_then(|share| share.parse::<Share>().ok()),
+            );
+        }
+        let needs = shares
+            .into_iter()
+            .map(|share| self.needs_of_share(&entry, &first, share));
+        needs.collect()
+    }
+
+    /// The first process of a server, and its shares that are not empty.
+    pub fn units_of(&self, entry: &ServerEntry) -> Vec<ServerRequirements> {
+        self.needs_of(entry)
+            .into_iter()
+            .chain(self.shares_of(&entry.name))
+            .collect()
+    }
+
+    /// Those of all servers.
+    pub fn all_units(&self) -> Vec<ServerRequirements> {
+        self.registry
+            .view()
+            .entries()
+            .flat_map(|entry| self.units_of(entry))
+            .collect()
+    }
+
+    /// Whether a write to a disk would still tell something about the unit's files.
     pub fn watches_writes(&self, needs: &ServerRequirements) -> bool {
-        let entry = self.registry.view().get(needs.name.as_str());
+        let server = &needs.name.server;
+        let entry = self.registry.view().get(server.as_str());
         let transport = entry
             .as_ref()
             .and_then(|entry| entry.operation.transport.as_ref());
-        needs.is_watched() && !transport.is_some_and(self.keeps_no_files)
+        let has_data_in_home = || {
+            self.registry
+                .personal_process(server)
+                .is_some_and(|personal| !personal.data_places.is_empty())
+        };
+        let is_bound_with_first = || {
+            let first = self.needs(&PlacementUnit::first(server));
+            first.is_some_and(|first| first.written_on.is_some())
+        };
+        needs.is_watched()
+            && !(needs.uses_common_files && is_bound_with_first())
+            && !transport.is_some_and(self.keeps_no_files)
+            && !(needs.is_share() && has_data_in_home())
     }
 
     pub fn placement_of(&self, needs: &ServerRequirements) -> Option<Arc<Placement>> {
-        let placement = self.cluster.placement_of(needs.name.as_str());
+        let placement = self.cluster.placement_of(&needs.name.key());
         placement.filter(|placement| placement.registered_at == needs.registered_at)
     }
 
-    /// A server that has a placement.
-    pub fn placed(&self, name: &ServerName) -> Result<(ServerRequirements, Arc<Placement>), PlacementError> {
-        let not_placed = || PlacementError::NotPlaced(name.clone());
+    /// A unit that has a placement.
+    pub fn placed(
+        &self,
+        name: &PlacementUnit,
+    ) -> Result<(ServerRequirements, Arc<Placement>), PlacementError> {
+        let not_placed = || PlacementError::NotPlaced(name.server.clone());
         let needs = self.needs(name).ok_or_else(not_placed)?;
         let placement = self.placement_of(&needs).ok_or_else(not_placed)?;
         Ok((needs, placement))
     }
 
-    /// Whether this node still has a process that the server started under a former name.
+    /// Whether a unit's shared connection is open on this node, or any connection of a share.
+    pub fn is_started_here(&self, name: &PlacementUnit) -> bool {
+        let local = self.upstreams.local_servers();
+        match name.share {
+            Some(_) => local.is_awake_here(name),
+            None => local.is_started_here(&name.server),
+        }
+    }
+
+    /// Whether this node still has a process that the unit started under a former name of its server.
     pub fn runs_under_former_name(&self, needs: &ServerRequirements) -> bool {
         let registry = self.registry.view();
         let unused = needs
             .former_names
             .iter()
             .filter(|name| registry.entry(name).is_none());
-        let mut names = unused.filter_map(|name| ServerName::new(name.as_str()).ok());
-        names.any(|name| {
-            self.upstreams.local_servers().is_started_here(&name)
-                || self.upstreams.local_servers().processes(&name).are_running()
+        let names = unused.filter_map(|name| ServerName::new(name.as_str()).ok());
+        let mut units = names.map(|name| PlacementUnit::new(&name, needs.name.share));
+        units.any(|unit| {
+            self.is_started_here(&unit) || self.upstreams.local_servers().processes(&unit).are_running()
         })
     }
 
-    /// Whether this node may run the server now.
-    pub fn is_here(&self, name: &ServerName) -> bool {
-        let address = Address::new(EntityKind::Upstream, name.as_str());
-        matches!(self.cluster.locate(&address), ActorLocation::Here(_))
+    /// Whether this node may run the unit now.
+    pub fn is_here(&self, name: &PlacementUnit) -> bool {
+        // All people of a share have the same owner.
+        let key = match name.share {
+            Some(_) => format!("{}/", name.key()),
+            None => name.key(),
+        };
+        matches!(
+            self.cluster.locate(&Address::new(EntityKind::Upstream, key)),
+            ActorLocation::Here(_)
+        )
     }
 
     /// Waits until this holds. It is checked whenever the owner of an address may have changed.
     pub async fn wait_for(
         &self,
-        name: &ServerName,
+        name: &PlacementUnit,
         holds: impl Fn(&Placement) -> bool,
     ) -> Result<(), PlacementError> {
         let mut epochs = self.cluster.epochs();
@@ -216,7 +325,7 @@ impl PlacementContext {
     /// Changes a server's placement, and decides again if another change comes first.
     pub async fn change_placement(
         &self,
-        name: &ServerName,
+        name: &PlacementUnit,
         change: impl Fn(&mut Placement) -> Result<(), PlacementError>,
     ) -> Result<(), PlacementError> {
         retry_on_conflict!({
@@ -224,7 +333,7 @@ impl PlacementContext {
             let mut placement = Placement::clone(&before);
             change(&mut placement)?;
             let change = PlacementChange {
-                server: name.to_string(),
+                server: name.key(),
                 decided_on: before.revision,
                 placement: Some(placement),
             };
@@ -235,7 +344,7 @@ impl PlacementContext {
             if self.took_effect(&change) {
                 Ok(())
             } else {
-                Err(Conflict::at("placements", name.as_str()).into())
+                Err(Conflict::at("placements", &name.key()).into())
             }
         })?;
         Ok(())
@@ -260,7 +369,7 @@ impl PlacementContext {
         key: &str,
         before: Option<&FilesRecord>,
         after: &FilesRecord,
-        event: Option<(&ServerName, Severity, String)>,
+        event: Option<(&PlacementUnit, Severity, String)>,
     ) -> Result<(), PlacementError> {
         let stored = self.files.get_versioned(key)?;
         if stored.as_ref().map(|stored| &stored.value) != before {
@@ -271,7 +380,8 @@ impl PlacementContext {
             .guard_into(&mut batch, key, stored.map(|stored| stored.version));
         self.files.put_into(&mut batch, key, after)?;
         if let Some((server, severity, text)) = event {
-            self.events.of_server_into(&mut batch, server, severity, text)?;
+            self.events
+                .of_server_into(&mut batch, &server.server, severity, text)?;
         }
         Ok(self
             .store
@@ -280,11 +390,12 @@ impl PlacementContext {
     }
 
     /// Adds an event about a server. The node's log has it in any case.
-    pub async fn announce(&self, server: &ServerName, severity: Severity, text: String) {
+    pub async fn announce(&self, server: &PlacementUnit, severity: Severity, text: String) {
         tracing::info!(%server, "{text}");
         let mut batch = RecordBatch::default();
         let writing = async {
-            self.events.of_server_into(&mut batch, server, severity, text)?;
+            self.events
+                .of_server_into(&mut batch, &server.server, severity, text)?;
             self.store
                 .write_records(batch, Deadline::within(WRITE_TIMEOUT))
                 .await

@@ -65,6 +65,10 @@ pub enum PlacementError {
         "server {0} has no earlier files to go back to. They are kept for seven days after a failover from a copy that was made during a call; for older files, restore a backup"
     )]
     NothingToRevert(ServerName),
+    #[error("node {0} is away, and may have the earlier home folders of some people")]
+    SnapshotAway(String),
+    #[error("one of its people has a process again")]
+    Awake,
     #[error("its files changed while they were copied")]
     Changed,
     #[error("a copy of its files is damaged")]
@@ -102,6 +106,7 @@ impl Coded for PlacementError {
             | Self::Moving { .. }
             | Self::StillMoving(_)
             | Self::NotRestored(_)
+            | Self::Awake
             | Self::NotHere => Code::PlacedElsewhere,
             Self::MoveFailed { .. } | Self::Start(_) => Code::UpstreamUnreachable,
             Self::NothingToRevert(_) => Code::NotFound,
@@ -110,7 +115,7 @@ impl Coded for PlacementError {
                 Code::StoreUnavailable
             }
             Self::Overtaken => Code::WriteConflict,
-            Self::NoReport(_) => Code::NodeUnreachable,
+            Self::NoReport(_) | Self::SnapshotAway(_) => Code::NodeUnreachable,
             Self::Cluster(error) => error.code(),
             Self::Registry(error) => error.code(),
             Self::Write(error) => error.code(),

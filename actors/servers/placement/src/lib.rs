@@ -1,5 +1,8 @@
 //! The nodes of server processes, and the files that move with them.
 //!
+//! The unit of placement is a server's first process, or a [share](troupe_protocol::cluster::Share) of the people who have their own
+//! processes and homes. A share gets its placement when its first person calls. Most of this crate treats both alike, as a "server".
+//!
 //! **A server never answers from other files than before, unless an administrator has allowed it or a warning says so.** Two records
 //! see to that:
 //! - The server's [`Placement`](troupe_protocol::cluster::Placement), in the membership, says which nodes may run it. The leader
@@ -46,6 +49,7 @@ use troupe_blobs::BlobOwner;
 use troupe_connections::upstream::HomeManager;
 use troupe_policy::data_owner::{DataOwner, LocalErasure, MaintenanceStep, ResidualData, failed};
 use troupe_protocol::api::Warning;
+use troupe_protocol::cluster::PlacementUnit;
 use troupe_protocol::server::{ServerEntry, ServerMove, ServerName, ServerPlacement, ServerUsage};
 use troupe_runtime::blocking;
 use troupe_runtime::{
@@ -56,7 +60,7 @@ pub use context::PlacementDependencies;
 pub use error::PlacementError;
 pub use home::{CALLS_END_TIMEOUT, HomeSnapshots, SavedHome, SavedHomes};
 pub use rebalance::{BalancingMove, RebalancePlan};
-pub use record::{FilesRecord, home_of, open_trees};
+pub use record::{FilesRecord, homes_of, open_trees};
 
 use context::PlacementContext;
 
@@ -97,8 +101,8 @@ impl PlacementHandle {
         self.0.reporter().describe(name)
     }
 
-    /// Whether the migration is going to give this command `--sharing shared`.
-    pub fn will_stay_shared(&self, server: &ServerEntry) -> bool {
+    /// Whether the migration is going to give this command `--sharing shared`, or `--as-is` if it separates its callers.
+    pub fn will_keep_files_in_place(&self, server: &ServerEntry) -> bool {
         server.operation.awaits_personal_default() && migration::may_have_files_of_people(&self.0, server)
     }
 
@@ -129,7 +133,8 @@ impl PlacementHandle {
         memory_watch::warnings(&self.0).await
     }
 
-    /// Makes a node the home of a server, and returns when the server runs there.
+    /// Makes a node the home of a server, and returns when the server runs there. The shares that wait for a node move too; if only they
+    /// wait, the first process stays.
     ///
     /// # Errors
     /// When files would stay behind, the node cannot run the server, or its start fails there.
@@ -151,7 +156,7 @@ impl PlacementHandle {
     pub async fn plan_rebalance(
         &self,
         includes_used: bool,
-        failed: &[ServerName],
+        failed: &[PlacementUnit],
     ) -> Result<RebalancePlan, PlacementError> {
         rebalance::plan(&self.0, includes_used, failed).await
     }
@@ -195,7 +200,7 @@ impl PlacementHandle {
     /// # Errors
     /// When this node's disk fails, or no majority takes the change.
     pub async fn sweep(&self) -> Result<(), PlacementError> {
-        let servers = self.sandboxed_servers();
+        let servers = self.units_with_homes();
         let mut copies = Vec::new();
         for name in &servers {
             copies.push(self.0.copier().hasten_copy(name));
@@ -206,24 +211,18 @@ impl PlacementHandle {
 
     /// The files of copies that this node is going to remove. Their chunks go afterwards. Blocks.
     pub fn outdated_copies(&self) -> Vec<PathBuf> {
-        let servers = self.sandboxed_servers();
+        let servers = self.units_with_homes();
         servers
             .iter()
             .flat_map(|name| self.0.handover().outdated_copies(name))
             .collect()
     }
 
-    fn sandboxed_servers(&self) -> Vec<ServerName> {
-        let membership = self.0.cluster.membership();
-        let registry = self.0.registry.view();
-        let mut servers = Vec::new();
-        for server in membership.placements.keys() {
-            let entry = registry
-                .entry(server)
-                .filter(|entry| entry.operation.sandbox.is_some());
-            servers.extend(entry.map(|entry| entry.name.clone()));
-        }
-        servers
+    fn units_with_homes(&self) -> Vec<PlacementUnit> {
+        let mut units = self.0.all_units();
+        units
+            .retain(|needs| (needs.is_sandboxed || needs.is_share()) && self.0.placement_of(needs).is_some());
+        units.into_iter().map(|needs| needs.name).collect()
     }
 
     /// The private home folders as they are now, for a backup.

@@ -2,7 +2,7 @@
 //!
 //! No call waits for a measurement, and nodes exchange figures only when a person asks. State: cached.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,6 +12,7 @@ use tokio::time::Instant;
 use troupe_cluster::{Rpc, ServiceError};
 use troupe_connections::upstream::{LocalProcess, NodeMemory};
 use troupe_protocol::api::{Severity, Warning};
+use troupe_protocol::cluster::PlacementUnit;
 use troupe_protocol::failure::Failure;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::{ServerName, ServerUsage};
@@ -43,7 +44,9 @@ pub(crate) async fn run(context: Arc<PlacementContext>) {
     let (sender, mut events) = mpsc::channel::<MemoryEvent>(WAITING_EVENTS_MAX);
     let announcing = async {
         while let Some((server, severity, text)) = events.recv().await {
-            context.announce(&server, severity, text).await;
+            context
+                .announce(&PlacementUnit::first(&server), severity, text)
+                .await;
         }
     };
     tokio::join!(watch(&context, sender), announcing);
@@ -187,13 +190,12 @@ pub(crate) fn limit_bytes_here(context: &PlacementContext) -> Option<u64> {
 
 /// What a server uses on its nodes; `None` unless it is a command with a placement.
 pub(crate) async fn usage(context: &PlacementContext, name: &ServerName) -> Option<ServerUsage> {
-    let (_, placement) = context.placed(name).ok()?;
+    context.placed(&PlacementUnit::first(name)).ok()?;
     let membership = context.cluster.membership();
-    let nodes: Vec<NodeId> = if placement.spreads_people {
-        membership.members.keys().copied().collect()
-    } else {
-        placement.distinct_nodes()
-    };
+    let placements = membership.placements_of(name.as_str());
+    let nodes: BTreeSet<NodeId> = placements
+        .flat_map(|(_, placement)| placement.distinct_nodes())
+        .collect();
     let asking = nodes.into_iter().map(|node| usage_at(context, node, name));
     let usages = join_all(asking).await;
     Some(usages.into_iter().fold(ServerUsage::ZERO, ServerUsage::plus))

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use troupe_protocol::api::Severity;
-use troupe_protocol::cluster::{ClusterFormat, Membership};
+use troupe_protocol::cluster::{ClusterFormat, Membership, PlacementUnit};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::ServerEntry;
 use troupe_registry::UseSoFar;
@@ -106,7 +106,7 @@ async fn migrate(context: &PlacementContext, entry: &ServerEntry) -> Result<(), 
         (Severity::Info, text)
     } else if was_spread && entry.operation.sandbox.is_none() {
         let text = format!(
-            "{name} now runs the processes of all users on {node}. It has no sandbox, so files that it wrote on other nodes \
+            "{name} now runs the processes of its users on {node}. It has no sandbox, so files that it wrote on other nodes \
              stay there; copy them to {node}."
         );
         (Severity::Warning, text)
@@ -114,7 +114,9 @@ async fn migrate(context: &PlacementContext, entry: &ServerEntry) -> Result<(), 
         let text = format!("{name} now has the defaults of a new server. The changelog of 0.7 lists them.");
         (Severity::Info, text)
     };
-    context.announce(name, severity, text).await;
+    context
+        .announce(&PlacementUnit::first(name), severity, text)
+        .await;
     Ok(())
 }
 
@@ -145,35 +147,48 @@ async fn use_so_far(context: &PlacementContext, entry: &ServerEntry) -> Result<U
     })
 }
 
-/// Whether a process for each person would hide files that a command may have kept for others than the node's administrator.
+/// Whether today's processes and homes for each person would hide files that a command may have kept for others than the node's administrator.
 pub(crate) fn may_have_files_of_people(context: &PlacementContext, entry: &ServerEntry) -> bool {
     let operation = &entry.operation;
-    if !operation.leaves_sharing_open() {
+    let is_separated = operation.is_process() && operation.separates_callers() && !operation.stateless;
+    if !operation.leaves_sharing_open() && !is_separated {
         return false;
     }
     let policy = context.access.policy().load();
     let name = entry.name.as_str();
     let has_people =
         policy.may_serve_further_people(name) || (context.is_open && policy.may_serve_others(name));
+    let is_sandboxed = operation.sandbox.is_some();
     has_people
-        && matches!(
-            context.registry.default_sharing_of(operation),
-            DefaultSharing::PerPerson {
-                may_keep_files: true,
-                ..
+        && match context.registry.default_sharing_of(operation) {
+            // Such people have had their own homes already.
+            DefaultSharing::PerPerson { process, .. } if is_separated && is_sandboxed => {
+                !process.data_places.is_empty()
             }
-        )
+            DefaultSharing::PerPerson { may_keep_files, .. } => may_keep_files,
+            DefaultSharing::NamedData { .. } => is_separated && !is_sandboxed,
+            DefaultSharing::Stateless => false,
+        }
 }
 
 async fn announce_kept_sharing(context: &PlacementContext, before: &ServerEntry, after: &ServerEntry) {
-    if before.operation.leaves_sharing_open() && !after.operation.leaves_sharing_open() {
-        let name = &after.name;
-        let text = format!(
+    let name = &after.name;
+    let text = if after.operation.as_is && !before.operation.as_is {
+        format!(
+            "{name} now has --as-is, so that the processes of its users find their files where they are. If a setup file has this \
+             server, add `as_is = true` there."
+        )
+    } else if before.operation.leaves_sharing_open() && !after.operation.leaves_sharing_open() {
+        format!(
             "{name} now has --sharing shared, because it may have kept files for its users. They go on sharing one process and \
              its files. If a setup file has this server, add `sharing = \"shared\"` there."
-        );
-        context.announce(name, Severity::Info, text).await;
-    }
+        )
+    } else {
+        return;
+    };
+    context
+        .announce(&PlacementUnit::first(name), Severity::Info, text)
+        .await;
 }
 
 /// Whether the homes that format 3 has left are claimed, or can be gathered.

@@ -1,12 +1,14 @@
 //! Planned moves: how an administrator begins one, and how its target carries it out.
 //!
 //! The target installs the packages while the server still runs elsewhere. Then it takes the placement, waits until the former process
-//! has finished its calls and ended, takes the files, and starts. A stateless server starts before it takes the placement.
+//! has finished its calls and ended, takes the files, and starts. A stateless server starts before it takes the placement,
+//! and a share starts nothing: its people's next calls do.
 
 use std::time::Duration;
 
+use futures::future::join_all;
 use troupe_protocol::api::Severity;
-use troupe_protocol::cluster::{Member, MemberState, Membership, Placement, PlannedMove};
+use troupe_protocol::cluster::{Member, MemberState, Membership, Placement, PlacementUnit, PlannedMove};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::{Audience, ServerMove, ServerName};
 use troupe_protocol::text::shortened;
@@ -36,28 +38,32 @@ pub(crate) struct ServerMover<'a> {
 }
 
 impl ServerMover<'_> {
-    /// The event of a move.
+    /// The event of a move. A share has one only if it leaves files, because a new node gets many.
     pub fn describe_move(
         self,
         needs: &ServerRequirements,
         from: &[NodeId],
         to: &[NodeId],
         reason: &str,
-    ) -> (Severity, String) {
+    ) -> Option<(Severity, String)> {
         let from = self.context.names_of(from);
         let to = self.context.names_of(to);
         let text = format!("{} moved from {from} to {to}: {reason}.", needs.name);
-        match needs.local_files() {
-            Some(_) => (
+        if needs.local_files().is_some() && !needs.uses_common_files {
+            Some((
                 Severity::Warning,
                 format!("{text} Files that it has written on {from} did not move."),
-            ),
-            None => (Severity::Info, text),
+            ))
+        } else if needs.is_share() {
+            tracing::info!("{text}");
+            None
+        } else {
+            Some((Severity::Info, text))
         }
     }
 
     /// Carries out the move of a server to this node.
-    pub async fn move_here(self, name: &ServerName) -> Result<(), PlacementError> {
+    pub async fn move_here(self, name: &PlacementUnit) -> Result<(), PlacementError> {
         let (needs, placement) = self.context.placed(name)?;
         let Some(moving) = placement
             .moving
@@ -72,6 +78,16 @@ impl ServerMover<'_> {
             _ = self.context.wait_for(name, |placement| !is_current(placement)) => return Ok(()),
         };
         let node = self.context.cluster.name_of(self.context.own);
+        if matches!(outcome, Err(PlacementError::Awake)) {
+            let cancel = |placement: &mut Placement| {
+                placement
+                    .moving
+                    .take_if(|current| *current == moving)
+                    .map(drop)
+                    .ok_or(PlacementError::NotHere)
+            };
+            return self.context.change_placement(name, cancel).await;
+        }
         let failure = outcome.err().map(|error| {
             let error = shortened(&error.to_string(), REASON_CHARS_MAX);
             format!("its move to {node} failed ({error})")
@@ -87,13 +103,13 @@ impl ServerMover<'_> {
             Ok(())
         };
         self.context.change_placement(name, end).await?;
-        let (severity, text) = match failure {
+        let event = match failure {
             Some(reason) => {
                 let former = self.context.cluster.name_of(moving.from);
-                (
+                Some((
                     Severity::Warning,
                     format!("{name} is on {former} again: {reason}."),
-                )
+                ))
             }
             None if moving.starts_first => {
                 let after = self.context.placed(name)?.1.distinct_nodes();
@@ -101,13 +117,21 @@ impl ServerMover<'_> {
             }
             None => self.describe_move(&needs, &[moving.from], &[moving.to], &moving.reason),
         };
-        self.context.announce(name, severity, text).await;
+        if let Some((severity, text)) = event {
+            self.context.announce(name, severity, text).await;
+        }
         Ok(())
     }
 
-    async fn take_over(self, name: &ServerName, moving: &PlannedMove) -> Result<(), PlacementError> {
-        if moving.must_start {
-            let installed = self.context.upstreams.packages().install(name).await;
+    async fn take_over(self, name: &PlacementUnit, moving: &PlannedMove) -> Result<(), PlacementError> {
+        let is_share = name.share.is_some();
+        let _turn = if is_share {
+            self.context.moving_shares.acquire().await.ok()
+        } else {
+            None
+        };
+        if moving.must_start || (is_share && self.context.placed(name)?.0.is_enabled) {
+            let installed = self.context.upstreams.packages().install(&name.server).await;
             installed.map_err(|error| {
                 let error = self
                     .context
@@ -118,6 +142,9 @@ impl ServerMover<'_> {
             })?;
         }
         if !self.context.placed(name)?.1.runs_on(self.context.own) {
+            if is_share && !moving.must_start {
+                self.check_asleep(name, moving.from).await?;
+            }
             let take = |placement: &mut Placement| {
                 if placement.moving.as_ref() != Some(moving) {
                     return Err(PlacementError::NotHere);
@@ -131,33 +158,84 @@ impl ServerMover<'_> {
             .wait_for(name, |_| self.context.is_here(name))
             .await?;
         self.context.acquirer().acquire_patiently(name).await?;
-        if moving.must_start {
+        if moving.must_start && !is_share {
             let started = self
                 .context
                 .upstreams
                 .local_servers()
-                .start_here(name, Deadline::within(START_TIMEOUT))
+                .start_here(&name.server, Deadline::within(START_TIMEOUT))
                 .await;
             started.map_err(|error| PlacementError::Start(error.to_string()))?;
         }
         Ok(())
     }
 
+    /// A share that was asleep when its move was planned stays if somebody has called since.
+    async fn check_asleep(self, name: &PlacementUnit, node: NodeId) -> Result<(), PlacementError> {
+        let (needs, _) = self.context.placed(name)?;
+        // A node that does not answer may have failed, and the planner then ends the move.
+        let reports = self
+            .context
+            .peers()
+            .reports_of(node, &[needs])
+            .await
+            .unwrap_or_default();
+        match reports.first() {
+            Some(Some(report)) if report.is_started => Err(PlacementError::Awake),
+            _ => Ok(()),
+        }
+    }
+
     /// See [`PlacementHandle::move_server`](crate::PlacementHandle::move_server).
-    pub async fn move_server(self, name: &ServerName, request: &ServerMove) -> Result<(), PlacementError> {
+    pub async fn move_server(self, server: &ServerName, request: &ServerMove) -> Result<(), PlacementError> {
         let deadline = Deadline::within(MOVE_TIMEOUT);
         self.context.registry.linearized_view(deadline).await?;
-        let (needs, _) = self.context.placed(name)?;
-        let membership = self.context.cluster.membership();
-        if needs.is_stateless {
-            return Err(PlacementError::Stateless(name.clone()));
+        let (first, placement) = self.context.placed(&PlacementUnit::first(server))?;
+        if first.is_stateless {
+            return Err(PlacementError::Stateless(server.clone()));
         }
-        let to = self.target(&needs, &membership, &request.node).await?;
-        let begin = |placement: &mut Placement| self.begin_move(&needs, placement, to, request.leave_files);
+        let to = self
+            .target(&first, &self.context.cluster.membership(), &request.node)
+            .await?;
+        let mut waiting = self.context.shares_of(server);
+        waiting.retain(|needs| {
+            self.context
+                .placement_of(needs)
+                .is_some_and(|placement| placement.stays.is_some())
+        });
+        // Otherwise `leave_files` would cost the files of a first process that nothing is wrong with.
+        let moves_first = waiting.is_empty() || placement.stays.is_some();
+        if moves_first {
+            self.move_unit(&first, to, request.leave_files, deadline).await?;
+        }
+        let first_node = if moves_first { to } else { placement.nodes[0] };
+        let moves = waiting.iter().map(|needs| {
+            let to = if needs.uses_common_files { first_node } else { to };
+            self.move_unit(needs, to, request.leave_files, deadline)
+        });
+        for moved in join_all(moves).await {
+            // The planner has been faster with a share that follows the first process.
+            if !matches!(moved, Err(PlacementError::Moving { .. })) {
+                moved?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn move_unit(
+        self,
+        needs: &ServerRequirements,
+        to: NodeId,
+        leaves_files: bool,
+        deadline: Deadline,
+    ) -> Result<(), PlacementError> {
+        let name = &needs.name;
+        let begin = |placement: &mut Placement| self.begin_move(needs, placement, to, leaves_files);
         let from = self.context.placed(name)?.1.nodes[0];
+        let is_away = !self.context.cluster.membership().is_alive(from);
         self.context.change_placement(name, begin).await?;
-        if !membership.is_alive(from) {
-            let (severity, text) = self.describe_move(&needs, &[from], &[to], BY_ADMINISTRATOR);
+        if is_away && let Some((severity, text)) = self.describe_move(needs, &[from], &[to], BY_ADMINISTRATOR)
+        {
             self.context.announce(name, severity, text).await;
         }
         self.wait_until_moved(name, to, deadline).await
@@ -165,7 +243,7 @@ impl ServerMover<'_> {
 
     /// Moves a server for balance, unless its placement or its files have changed since the plan.
     pub async fn move_for_balance(self, planned: &BalancingMove) -> Result<(), PlacementError> {
-        let name = &planned.server;
+        let name = &planned.unit;
         let deadline = Deadline::within(MOVE_TIMEOUT);
         let begin = |placement: &mut Placement| {
             let (needs, _) = self.context.placed(name)?;
@@ -173,7 +251,7 @@ impl ServerMover<'_> {
                 || placement.moving.is_some()
                 || needs.local_files().is_some()
             {
-                let server = name.clone();
+                let server = name.server.clone();
                 let reason = "its node or its files have changed meanwhile".to_owned();
                 return Err(PlacementError::MoveFailed { server, reason });
             }
@@ -193,7 +271,7 @@ impl ServerMover<'_> {
 
     async fn wait_until_moved(
         self,
-        name: &ServerName,
+        name: &PlacementUnit,
         to: NodeId,
         deadline: Deadline,
     ) -> Result<(), PlacementError> {
@@ -201,10 +279,10 @@ impl ServerMover<'_> {
             .context
             .wait_for(name, |placement| placement.moving.is_none());
         let ended = tokio::time::timeout_at(deadline.instant(), ended).await;
-        ended.map_err(|_| PlacementError::StillMoving(name.clone()))??;
+        ended.map_err(|_| PlacementError::StillMoving(name.server.clone()))??;
         let (_, placement) = self.context.placed(name)?;
         if placement.nodes != [to] {
-            let server = name.clone();
+            let server = name.server.clone();
             let reason = placement.reason.clone();
             return Err(PlacementError::MoveFailed { server, reason });
         }
@@ -222,7 +300,7 @@ impl ServerMover<'_> {
         let member = membership.members.values().find(is_named);
         let member = member.ok_or_else(|| troupe_cluster::ClusterError::NodeNotFound(node.to_owned()))?;
         let unfit = |reason: String| PlacementError::Unfit {
-            server: needs.name.clone(),
+            server: needs.name.server.clone(),
             node: member.name.to_string(),
             reason,
         };
@@ -267,7 +345,7 @@ impl ServerMover<'_> {
         to: NodeId,
         leaves_files: bool,
     ) -> Result<(), PlacementError> {
-        let server = needs.name.clone();
+        let server = needs.name.server.clone();
         let from = placement.nodes[0];
         if let Some(moving) = &placement.moving {
             let node = self.context.cluster.name_of(moving.to);

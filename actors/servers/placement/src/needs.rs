@@ -1,16 +1,17 @@
-//! What a server asks of its nodes, and what its files allow. Pure.
+//! What a server's first process, or a share of its people, asks of its nodes, and what its files allow. Pure.
 
-use troupe_protocol::cluster::{Member, Membership, Placement};
+use troupe_outbound::PersonalProcess;
+use troupe_protocol::cluster::{Member, Membership, Placement, PlacementUnit, Share};
 use troupe_protocol::id::NodeId;
-use troupe_protocol::server::{DataPath, ServerEntry, ServerName};
+use troupe_protocol::server::{DataPath, ServerEntry, Transport};
 use troupe_protocol::time::Timestamp;
 
 use crate::record::{CopyProblem, FilesRecord, key_of};
 
-/// A server that is a process.
+/// A unit of a server that is a process.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct ServerRequirements {
-    pub name: ServerName,
+    pub name: PlacementUnit,
     pub folder: String,
     pub former_names: Vec<String>,
     pub registered_at: Timestamp,
@@ -30,6 +31,12 @@ pub(crate) struct ServerRequirements {
     pub files: Option<FilesRecord>,
     pub written_on: Option<NodeId>,
     pub data_path: DataPath,
+    /// Whether the homes of the server's people still lie beside its shared one, although it has shares.
+    pub awaits_division: bool,
+    /// For a share: whether its processes use a path or working folder of the first one, and so run on that one's node.
+    pub uses_common_files: bool,
+    /// For a share: the node of the first process.
+    pub first_node: Option<NodeId>,
 }
 
 /// Files that do not follow a failover.
@@ -39,6 +46,8 @@ pub(crate) enum LocalFiles {
     WritePath,
     #[error("its {0} names a file or folder of that node")]
     Named(String),
+    #[error("its people use files of that node")]
+    Common,
     #[error("it has written to the disk of that node during a call")]
     Written,
     #[error("its private home folder is larger than upstream.home_bytes_max")]
@@ -52,7 +61,7 @@ pub(crate) enum HomesInUse {
 }
 
 impl ServerRequirements {
-    /// `None` for a server that is no process. `files` reads the record with a key.
+    /// For a first process; `None` for a server that is no process. `files` reads the record with a key.
     pub fn of(entry: &ServerEntry, files: impl FnOnce(&str) -> Option<FilesRecord>) -> Option<Self> {
         let operation = &entry.operation;
         if !operation.is_process() {
@@ -61,8 +70,14 @@ impl ServerRequirements {
         let sandbox = operation.sandbox.as_ref();
         let folder = operation.folder_of(&entry.name);
         let files = files(&key_of(folder, entry.created_at));
+        let is_undivided = files
+            .as_ref()
+            .is_some_and(|files| files.has_home() && !files.is_divided);
         Some(Self {
-            name: entry.name.clone(),
+            awaits_division: operation.has_shares() && sandbox.is_some() && is_undivided,
+            uses_common_files: false,
+            first_node: None,
+            name: PlacementUnit::first(&entry.name),
             folder: folder.to_owned(),
             former_names: operation.former_names.clone(),
             registered_at: entry.created_at,
@@ -85,20 +100,64 @@ impl ServerRequirements {
         })
     }
 
-    /// The key of its [`FilesRecord`].
-    pub fn key(&self) -> String {
-        key_of(&self.folder, self.registered_at)
+    /// Those of a share of this server, whose first process is on `first_node`. `personal` is what its people get.
+    pub fn of_share(
+        &self,
+        share: Share,
+        entry: &ServerEntry,
+        personal: Option<&PersonalProcess>,
+        first_node: Option<NodeId>,
+        files: impl FnOnce(&str) -> Option<FilesRecord>,
+    ) -> Self {
+        let name = PlacementUnit::new(&self.name.server, Some(share));
+        let files = files(&name.key_under(&self.key()));
+        let is_replaced = |named_by: &String| {
+            let input = named_by.rsplit(' ').next().unwrap_or_default();
+            personal.is_some_and(|personal| personal.replaces(input))
+        };
+        let named_by = self.data_path.named_by.as_ref();
+        let has_common_path =
+            self.follows_data_path() && named_by.is_some_and(|named_by| !is_replaced(named_by));
+        let has_working_folder = matches!(
+            entry.operation.transport,
+            Some(Transport::Stdio { cwd: Some(_), .. })
+        );
+        Self {
+            name,
+            is_shared: false,
+            uses_common_files: self.has_write_path
+                || has_common_path
+                || (has_working_folder && !self.is_sandboxed),
+            first_node,
+            has_write_path: false,
+            data_path: DataPath::default(),
+            written_on: files.as_ref().and_then(|files| files.written_on),
+            files: files.filter(FilesRecord::has_home),
+            ..self.clone()
+        }
     }
 
-    /// The placement that it had under a former name. It goes on from there.
+    /// The key of its [`FilesRecord`].
+    pub fn key(&self) -> String {
+        self.name.key_under(&key_of(&self.folder, self.registered_at))
+    }
+
+    pub fn is_share(&self) -> bool {
+        self.name.share.is_some()
+    }
+
+    /// For a share: its number of people. One whose homes are not counted yet, or end with their sessions, has work for one.
+    pub fn weight(&self) -> usize {
+        self.files.as_ref().map_or(0, |files| files.home_count).max(1) as usize
+    }
+
+    /// The placement that it had under a former name of its server, with its key. It goes on from there.
     pub fn former_placement<'a>(&self, membership: &'a Membership) -> Option<(&'a String, &'a Placement)> {
-        let mut placements = self
-            .former_names
-            .iter()
-            .filter_map(|name| membership.placements.get_key_value(name.as_str()));
-        let (name, placement) =
+        let keys = self.former_names.iter().map(|name| self.name.key_under(name));
+        let mut placements = keys.filter_map(|key| membership.placements.get_key_value(&key));
+        let (key, placement) =
             placements.find(|(_, placement)| placement.registered_at == self.registered_at)?;
-        Some((name, &**placement))
+        Some((key, &**placement))
     }
 
     pub fn allows(&self, member: &Member, membership: &Membership) -> bool {
@@ -116,7 +175,7 @@ impl ServerRequirements {
 
     /// Whether its private home folders belong to the cluster.
     pub fn is_carried(&self) -> bool {
-        self.is_sandboxed && !self.is_stateless && !self.spreads_people()
+        self.is_share() || (self.is_sandboxed && !self.is_stateless && !self.spreads_people())
     }
 
     /// Whether evidence of writes is still looked for.
@@ -128,6 +187,8 @@ impl ServerRequirements {
     pub fn local_files(&self) -> Option<LocalFiles> {
         if self.is_stateless {
             None
+        } else if self.uses_common_files {
+            Some(LocalFiles::Common)
         } else if self.has_write_path {
             Some(LocalFiles::WritePath)
         } else if let Some(named_by) = &self.data_path.named_by
@@ -166,6 +227,9 @@ impl ServerRequirements {
 
     /// The node with the files that it has written or named, if they bind it.
     pub fn bound_to(&self) -> Option<NodeId> {
+        if self.uses_common_files {
+            return self.first_node;
+        }
         match self.binding()? {
             LocalFiles::Named(_) | LocalFiles::Written | LocalFiles::WritePath
                 if self.follows_data_path() =>

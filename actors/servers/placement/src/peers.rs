@@ -2,14 +2,15 @@
 
 mod checks;
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use troupe_cluster::dispatcher::decode;
 use troupe_cluster::{EntityContext, ServiceError};
+use troupe_protocol::cluster::PlacementUnit;
 use troupe_protocol::error::Coded;
-use troupe_protocol::server::ServerName;
 use troupe_protocol::text::shortened;
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::wire::AsJson;
@@ -17,6 +18,7 @@ use troupe_runtime::Deadline;
 
 use crate::context::PlacementContext;
 use crate::error::PlacementError;
+use crate::home::share_snapshots;
 use crate::plan::NodeReport;
 use crate::rebalance::facts;
 use crate::wire::{METHOD, PlacementRequest, json};
@@ -76,12 +78,23 @@ impl PeerResponder<'_> {
                 .into()),
             PlacementRequest::Revert(server) => json(&self.context.reverter().revert_here(&server).await?),
             PlacementRequest::Facts(servers) => json(&facts::of_servers(self.context, &servers).await?),
+            PlacementRequest::Place(share) => {
+                self.context.wanted_shares.lock().insert(share);
+                self.context.share_wanted.notify_one();
+                json(&())
+            }
+            PlacementRequest::Snapshot(share, at) => {
+                json(&share_snapshots::copy_of_snapshot(self.context, &share, at).await?)
+            }
+            PlacementRequest::RestoreSnapshot(share, at) => {
+                json(&share_snapshots::restore_here(self.context, &share, at).await?)
+            }
         }
     }
 
     async fn own_reports(
         self,
-        servers: &[(ServerName, Timestamp)],
+        servers: &[(PlacementUnit, Timestamp)],
         checks: &ServerChecks,
         deadline: Deadline,
     ) -> Result<Vec<Option<NodeReport>>, PlacementError> {
@@ -91,8 +104,8 @@ impl PeerResponder<'_> {
         }
         // The other half is for the answer, with whatever is known by then.
         let deadline = Deadline::within(deadline.remaining() / 2);
-        let entry_of = |(name, registered_at): &(ServerName, Timestamp)| {
-            let entry = self.context.registry.view().get(name.as_str());
+        let entry_of = |(name, registered_at): &(PlacementUnit, Timestamp)| {
+            let entry = self.context.registry.view().get(name.server.as_str());
             entry.filter(|entry| entry.created_at == *registered_at)
         };
         if servers.iter().any(|server| entry_of(server).is_none())
@@ -101,29 +114,33 @@ impl PeerResponder<'_> {
             tracing::debug!(%error, "cannot report on the newest servers yet");
         }
         checks.forget_removed_servers(self.context);
-        let mut begun = Vec::with_capacity(servers.len());
-        for server in servers {
-            begun.push(entry_of(server).map(|entry| checks.begin(self.context, entry)));
+        // The units of a server share its check.
+        let mut begun = HashMap::new();
+        for entry in servers.iter().filter_map(entry_of) {
+            begun
+                .entry(entry.name.clone())
+                .or_insert_with(|| checks.begin(self.context, entry));
         }
-        let mut found = Vec::with_capacity(servers.len());
-        for check in begun {
-            found.push(match check {
-                Some(check) => check.findings(deadline).await,
-                None => None,
-            });
+        let mut found = HashMap::new();
+        for (server, check) in begun {
+            found.extend(check.findings(deadline).await.map(|findings| (server, findings)));
         }
         checks.log_late_ones();
         let memory = self.context.usage.lock().pressure();
         let mut reports = Vec::with_capacity(servers.len());
-        for ((name, _), findings) in servers.iter().zip(found) {
-            reports.push(findings.map(|findings| {
+        for (name, _) in servers {
+            reports.push(found.get(&name.server).map(|findings| {
+                let is_started = self.context.is_started_here(name) && self.may_have_started(name);
                 NodeReport {
                     cannot_run: findings
                         .cannot_run
-                        .map(|reason| shortened(&reason, REASON_CHARS_MAX)),
-                    is_started: self.context.upstreams.local_servers().is_started_here(name)
-                        && self.may_have_started(name),
-                    is_idle: self.context.upstreams.local_servers().is_idle_here(name),
+                        .as_ref()
+                        .map(|reason| shortened(reason, REASON_CHARS_MAX)),
+                    is_started,
+                    is_idle: match name.share {
+                        Some(_) => !is_started && !findings.may_hide_files_of_people,
+                        None => self.context.upstreams.local_servers().is_idle_here(name),
+                    },
                     has_home_folder: findings.has_home_folder,
                     memory,
                 }
@@ -133,7 +150,7 @@ impl PeerResponder<'_> {
     }
 
     /// A connection that only waits for the server's first placement has not started it.
-    fn may_have_started(self, name: &ServerName) -> bool {
+    fn may_have_started(self, name: &PlacementUnit) -> bool {
         self.context.placed(name).is_ok()
             || self
                 .context

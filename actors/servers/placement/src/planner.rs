@@ -1,6 +1,7 @@
 //! The leader's loop: asks the nodes about the servers, plans, and writes the placements that have changed. `resting` has the
-//! servers that a round leaves out.
+//! servers that a round leaves out, and `leftovers` what it removes.
 
+mod leftovers;
 mod resting;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,8 +20,7 @@ use troupe_store::replicated::WRITE_TIMEOUT;
 use crate::context::PlacementContext;
 use crate::error::PlacementError;
 use crate::needs::ServerRequirements;
-use crate::plan::{NodeLoads, NodeReport, PlanInput};
-use crate::record::{key_of, key_of_removed};
+use crate::plan::{NodeLoads, NodeReport, PeopleLoads, PlanInput};
 use resting::RestingServers;
 
 /// The pause between two rounds while something waits for a node.
@@ -37,6 +37,31 @@ struct Planner {
     resting: RestingServers,
     /// The members that gave no reports in the last round.
     silent: BTreeMap<NodeId, SilentNodes>,
+}
+
+/// What the enabled servers have on each node.
+#[derive(Default)]
+struct ClusterLoads {
+    servers: NodeLoads,
+    people: PeopleLoads,
+}
+
+impl ClusterLoads {
+    fn add(&mut self, needs: &ServerRequirements, placement: Option<&Placement>) {
+        match placement {
+            Some(placement) if needs.is_enabled && needs.is_share() => self.people.add(needs, placement),
+            Some(placement) if needs.is_enabled => self.servers.add(placement),
+            _ => {}
+        }
+    }
+
+    fn remove(&mut self, needs: &ServerRequirements, placement: Option<&Placement>) {
+        match placement {
+            Some(placement) if needs.is_enabled && needs.is_share() => self.people.remove(needs, placement),
+            Some(placement) if needs.is_enabled => self.servers.remove(placement),
+            _ => {}
+        }
+    }
 }
 
 struct SilentNodes {
@@ -64,6 +89,7 @@ pub(crate) async fn run(shared: Arc<PlacementContext>) {
         tokio::select! {
             Ok(()) = epochs.changed() => {}
             _ = servers.recv() => {}
+            () = planner.shared.share_wanted.notified() => {}
             () = tokio::time::sleep(pause) => {}
         }
     }
@@ -77,36 +103,23 @@ impl Planner {
         let shared = Arc::clone(&self.shared);
         if !shared.cluster.leads() {
             self.silent.clear();
+            shared.wanted_shares.lock().clear();
             // An election changes no epoch.
             return Ok(UNSETTLED_PAUSE);
         }
-        self.remove_what_has_no_server(&membership).await?;
+        leftovers::remove(&shared, &membership).await?;
         let registry = shared.registry.view();
-        let mut servers: Vec<ServerRequirements> = registry
-            .entries()
-            .filter_map(|entry| shared.needs_of(entry))
-            .collect();
-        // A disabled server needs a node for the home of a backup, and for its migration.
-        servers.retain(|needs| {
-            let may_have_files = needs.awaits_migration || (needs.is_carried() && needs.files.is_some());
-            let is_placed = membership.placements.contains_key(needs.name.as_str())
-                || needs.former_placement(&membership).is_some();
-            needs.is_enabled || may_have_files || is_placed
-        });
+        let mut servers = self.units_to_place(&membership);
         let current = |needs: &ServerRequirements| {
-            let placement = membership.placements.get(needs.name.as_str())?;
+            let placement = membership.placements.get(&needs.name.key())?;
             (placement.registered_at == needs.registered_at).then_some(&**placement)
         };
-        let mut loads = NodeLoads::default();
-        for placement in servers
-            .iter()
-            .filter(|needs| needs.is_enabled)
-            .filter_map(current)
-        {
-            loads.add(placement);
+        let mut loads = ClusterLoads::default();
+        for needs in &servers {
+            loads.add(needs, current(needs));
         }
         let revision_of = |needs: &ServerRequirements| {
-            let entry = registry.entry(needs.name.as_str());
+            let entry = registry.entry(needs.name.server.as_str());
             entry.map_or(0, |entry| entry.revision)
         };
         self.resting.begin_round(&membership);
@@ -122,25 +135,18 @@ impl Planner {
         let mut are_all_settled = true;
         for (needs, reports) in servers.iter().zip(&reports) {
             let before = current(needs);
-            if needs.is_enabled
-                && let Some(before) = before
-            {
-                loads.remove(before);
-            }
+            loads.remove(needs, before);
             let plan = PlanInput {
                 needs,
                 membership: &membership,
                 reports,
-                loads: &loads,
+                loads: &loads.servers,
+                people: &loads.people,
                 long_up: &long_up,
                 now: clock::now(),
             };
             let after = plan.next(before);
-            if needs.is_enabled
-                && let Some(after) = &after
-            {
-                loads.add(after);
-            }
+            loads.add(needs, after.as_ref());
             let have_all_reported = membership
                 .eligible()
                 .all(|member| reports.contains_key(&member.id));
@@ -163,6 +169,23 @@ impl Planner {
         } else {
             UNSETTLED_PAUSE
         })
+    }
+
+    fn units_to_place(&self, membership: &Membership) -> Vec<ServerRequirements> {
+        let mut units = self.shared.all_units();
+        // A disabled server needs a node for the home of a backup, and for its migration.
+        units.retain(|needs| {
+            let may_have_files = needs.awaits_migration || (needs.is_carried() && needs.files.is_some());
+            let is_placed = membership.placements.contains_key(&needs.name.key())
+                || needs.former_placement(membership).is_some();
+            needs.is_enabled || may_have_files || is_placed
+        });
+        for wanted in std::mem::take(&mut *self.shared.wanted_shares.lock()) {
+            if !units.iter().any(|needs| needs.name == wanted) {
+                units.extend(self.shared.needs(&wanted));
+            }
+        }
+        units
     }
 
     /// Returns the members that have been up for long enough that their servers return.
@@ -245,9 +268,9 @@ impl Planner {
     ) -> Result<(), PlacementError> {
         let mut changes = Vec::new();
         for (needs, _, after) in planned {
-            let stored = membership.placements.get(needs.name.as_str());
+            let stored = membership.placements.get(&needs.name.key());
             changes.push(PlacementChange {
-                server: needs.name.to_string(),
+                server: needs.name.key(),
                 decided_on: stored.map_or(0, |stored| stored.revision),
                 placement: Some(after.clone()),
             });
@@ -281,90 +304,17 @@ impl Planner {
         let from = before.distinct_nodes();
         let to = after.distinct_nodes();
         if from != to {
-            return Some(
-                self.shared
-                    .mover()
-                    .describe_move(needs, &from, &to, &after.reason),
-            );
+            return self
+                .shared
+                .mover()
+                .describe_move(needs, &from, &to, &after.reason);
         }
         let reason = after.stays.as_ref()?;
-        if before.stays.is_some() || !needs.is_enabled {
+        if before.stays.is_some() || !needs.is_enabled || needs.uses_common_files {
             return None;
         }
         let text = format!("{} stays on {}: {reason}.", needs.name, self.shared.names_of(&to));
         Some((Severity::Warning, text))
-    }
-
-    /// Removes the placements and records of servers that are gone, and the records of stateless ones.
-    async fn remove_what_has_no_server(&self, membership: &Membership) -> Result<(), PlacementError> {
-        if self.leftovers(membership)? == Default::default() {
-            return Ok(());
-        }
-        // This node's registry may lag behind its log.
-        let shared = &self.shared;
-        let deadline = Deadline::within(WRITE_TIMEOUT);
-        shared.registry.linearized_view(deadline).await?;
-        let (placements, keys) = self.leftovers(membership)?;
-        for changes in placements.chunks(CHANGES_AT_ONCE_MAX) {
-            shared
-                .cluster
-                .operations()
-                .place(changes.to_vec(), deadline)
-                .await?;
-        }
-        for key in keys {
-            shared.files.remove(&key).await?;
-        }
-        Ok(())
-    }
-
-    fn leftovers(
-        &self,
-        membership: &Membership,
-    ) -> Result<(Vec<PlacementChange>, Vec<String>), PlacementError> {
-        // The records first: their servers are in any later registry, unless they are gone.
-        let records: Vec<_> = self.shared.files.scan_prefix("").flatten().collect();
-        // Before and after the registry, because a removal or a restore may happen in between.
-        let mut removed = self.shared.registry.soft_deleted().all()?;
-        let registry = self.shared.registry.view();
-        removed.extend(self.shared.registry.soft_deleted().all()?);
-        let mut file_persistence: BTreeSet<String> = removed.iter().filter_map(key_of_removed).collect();
-        let mut inherited: BTreeSet<&String> = BTreeSet::new();
-        for entry in registry.entries() {
-            if !entry.operation.stateless {
-                file_persistence.insert(key_of(entry.operation.folder_of(&entry.name), entry.created_at));
-            }
-            if !membership.placements.contains_key(entry.name.as_str()) {
-                let needs = self.shared.needs_of(entry);
-                inherited.extend(
-                    needs
-                        .and_then(|needs| needs.former_placement(membership))
-                        .map(|(name, _)| name),
-                );
-            }
-        }
-        let mut placements = Vec::new();
-        for (server, placement) in membership.placements.iter() {
-            if !inherited.contains(server)
-                && !registry
-                    .entry(server)
-                    .is_some_and(|entry| entry.operation.is_process())
-            {
-                placements.push(PlacementChange {
-                    server: server.clone(),
-                    decided_on: placement.revision,
-                    placement: None,
-                });
-            }
-        }
-        let mut keys = Vec::new();
-        for (key, record) in records {
-            // A restore writes the record before the server.
-            if !file_persistence.contains(&key) && !record.is_restored {
-                keys.push(key);
-            }
-        }
-        Ok((placements, keys))
     }
 }
 

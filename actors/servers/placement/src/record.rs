@@ -8,6 +8,7 @@ use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::{BlobId, ReplicatedTree, Store};
 
 /// Its keys are `FOLDER/TIME`, with the time of the registration: a rename keeps the files, and a later server of the same name gets none.
+/// The key of a share ends with `/SHARE`.
 pub const FILES_TREE: &str = "server_files";
 
 /// They name this cluster's nodes. Homes are restored on their own.
@@ -26,13 +27,22 @@ pub(crate) fn key_of_removed(removed: &SoftDeleted) -> Option<String> {
     Some(key_of(removed.folder.as_deref()?, removed.registered_at?))
 }
 
-/// The record of a removed server that has had a private home folder.
-pub fn home_of(store: &Store, removed: &SoftDeleted) -> Option<FilesRecord> {
-    let files = open_trees(store).get(&key_of_removed(removed)?).ok()?;
-    files.filter(FilesRecord::has_home)
+/// The key of the server's first process in the key of any of its records.
+pub(crate) fn first_key_in(key: &str) -> &str {
+    key.match_indices('/').nth(1).map_or(key, |(end, _)| &key[..end])
 }
 
-/// A server has this record from its first start in a sandbox, or from its first write to a disk without one. A stateless server
+/// The records of a removed server's units that have had private home folders.
+pub fn homes_of(store: &Store, removed: &SoftDeleted) -> Vec<FilesRecord> {
+    let Some(key) = key_of_removed(removed) else {
+        return Vec::new();
+    };
+    let records = open_trees(store).scan_prefix(&key).flatten();
+    let own = records.filter(|(other, files)| first_key_in(other) == key && files.has_home());
+    own.map(|(_, files)| files).collect()
+}
+
+/// A unit has this record from its first start with a private home, or from its first write to a disk without one. A stateless server
 /// has none: when it gets state again, the files that it uses then count.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FilesRecord {
@@ -56,9 +66,20 @@ pub struct FilesRecord {
     /// The nodes that may have homes which the holder has yet to gather, after the server's migration. From format 7 on.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) scattered_on: Vec<NodeId>,
+    /// For a first process: whether the homes of the server's people are with their shares. From format 7 on.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_divided: bool,
+    /// For a share: the number of its people's homes.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub(crate) home_count: u32,
 }
 
-/// A copy of a server's private home folders.
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+fn is_zero(count: &u32) -> bool {
+    *count == 0
+}
+
+/// A copy of a unit's private home folders.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HomeCopy {
     pub id: BlobId,
@@ -121,6 +142,8 @@ impl FilesRecord {
             revertible: None,
             started_change: None,
             scattered_on: Vec::new(),
+            is_divided: false,
+            home_count: 0,
         }
     }
 

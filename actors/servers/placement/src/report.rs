@@ -1,7 +1,11 @@
-//! What people see of placements.
+//! What people see of placements. `shares` has the warnings about a server's people.
+
+mod shares;
+
+use std::collections::BTreeMap;
 
 use troupe_protocol::api::{Remedy, RemedyAction, Warning, WarningCode, WarningScope};
-use troupe_protocol::cluster::{Membership, Placement};
+use troupe_protocol::cluster::{Membership, Placement, PlacementUnit};
 use troupe_protocol::server::{ServerName, ServerPlacement};
 
 use crate::context::PlacementContext;
@@ -16,18 +20,32 @@ pub(crate) struct PlacementReporter<'a> {
 
 impl PlacementReporter<'_> {
     pub fn describe(self, name: &ServerName) -> Option<ServerPlacement> {
-        let (needs, placement) = self.context.placed(name).ok()?;
+        let (needs, placement) = self.context.placed(&PlacementUnit::first(name)).ok()?;
         let name_of = |node| self.context.cluster.name_of(node);
+        let shares = self.context.shares_of(name);
+        let mut people: BTreeMap<String, u32> = BTreeMap::new();
+        for files in shares
+            .iter()
+            .filter_map(|share| share.files.as_ref())
+            .filter(|files| files.home_count > 0)
+        {
+            *people.entry(name_of(files.holder)).or_default() += files.home_count;
+        }
+        let records = shares
+            .iter()
+            .chain([&needs])
+            .filter_map(|unit| unit.files.as_ref());
         let copy = needs.files.as_ref().and_then(|files| files.copy.as_ref());
         let is_at_second = |nodes: &[_]| placement.second.is_some_and(|second| nodes.contains(&second));
         let copy = copy.filter(|copy| needs.is_carried() && is_at_second(&copy.nodes));
         Some(ServerPlacement {
             nodes: placement.distinct_nodes().into_iter().map(name_of).collect(),
+            people,
             reason: placement.reason.clone(),
             home: (!needs.is_stateless).then(|| name_of(placement.home)),
             second: placement.second.map(name_of),
             copied_at: copy.map(|copy| copy.taken_at),
-            revertible_to: needs.files.as_ref().and_then(|files| files.revertible_to()),
+            revertible_to: records.filter_map(|files| files.revertible_to()).min(),
             on_failure: Some(self.on_failure(&needs, &placement)),
             bound_by: needs.binding().map(|files| files.to_string()),
             moving_to: placement.moving.as_ref().map(|moving| name_of(moving.to)),
@@ -65,10 +83,14 @@ impl PlacementReporter<'_> {
         {
             let placement = self.context.placement_of(&needs);
             let of_nodes = self.warning_on_nodes(&needs, placement.as_deref(), &membership);
+            let stays = placement
+                .as_ref()
+                .is_some_and(|placement| placement.stays.is_some());
+            let of_shares = self.warnings_on_shares(&needs.name.server, &membership, stays);
             let of_files =
                 placement.and_then(|placement| self.warning_on_files(&needs, &placement, &membership));
-            for warning in of_nodes.into_iter().chain(of_files) {
-                warnings.push(warning.with_subject(needs.name.as_str()));
+            for warning in of_nodes.into_iter().chain(of_files).chain(of_shares) {
+                warnings.push(warning.with_subject(needs.name.server.as_str()));
             }
         }
         warnings

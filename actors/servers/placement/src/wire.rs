@@ -10,8 +10,8 @@ use troupe_cluster::ClusterHandle;
 use troupe_cluster::Rpc;
 use troupe_cluster::dispatcher::encode;
 use troupe_protocol::cluster::Epoch;
+use troupe_protocol::cluster::PlacementUnit;
 use troupe_protocol::id::NodeId;
-use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::wire::AsJson;
 use troupe_runtime::Deadline;
@@ -37,19 +37,25 @@ const PIECE_TIMEOUT: Duration = Duration::from_secs(30);
 pub(crate) enum PlacementRequest {
     /// For each server and time of its registration, a [`NodeReport`]; none for a server that the node does not know, or is still
     /// checking.
-    Reports(Vec<(ServerName, Timestamp)>),
+    Reports(Vec<(PlacementUnit, Timestamp)>),
     /// Waits until the server, which left the node by this epoch, has no process there. Then, a last [`HomeCopy`], if it has a home.
-    Release(ServerName, Epoch),
+    Release(PlacementUnit, Epoch),
     /// A [`HomeCopy`] of the home that the node holds, as it is now, if there is one.
-    Copy(ServerName),
+    Copy(PlacementUnit),
     /// Has the node get this copy.
-    Keep(ServerName, HomeCopy),
+    Keep(PlacementUnit, HomeCopy),
     /// The bytes of a copy from an offset on, as they are.
-    Piece(ServerName, BlobId, u64),
+    Piece(PlacementUnit, BlobId, u64),
     /// Has the holder of the server's files bring back the last copy that was made between calls.
-    Revert(ServerName),
+    Revert(PlacementUnit),
     /// For each server of the node, its [`LocalFacts`].
-    Facts(Vec<ServerName>),
+    Facts(Vec<PlacementUnit>),
+    /// Has the leader place a share. From format 7 on, as all requests about shares are.
+    Place(PlacementUnit),
+    /// A [`HomeCopy`] of the node's earliest snapshot of a share from this time on, if there is one.
+    Snapshot(PlacementUnit, Timestamp),
+    /// Has the holder of a share bring back its homes of this time.
+    RestoreSnapshot(PlacementUnit, Timestamp),
 }
 
 pub(crate) fn json(value: &impl Serialize) -> Result<Bytes, PlacementError> {
@@ -66,7 +72,7 @@ impl PeerRequester<'_> {
     pub async fn release_at(
         self,
         node: NodeId,
-        server: &ServerName,
+        server: &PlacementUnit,
         epoch: Epoch,
     ) -> Result<Option<HomeCopy>, PlacementError> {
         self.ask(node, PlacementRequest::Release(server.clone(), epoch))
@@ -76,7 +82,7 @@ impl PeerRequester<'_> {
     pub async fn copy_at(
         self,
         node: NodeId,
-        server: &ServerName,
+        server: &PlacementUnit,
     ) -> Result<Option<HomeCopy>, PlacementError> {
         self.ask(node, PlacementRequest::Copy(server.clone())).await
     }
@@ -84,14 +90,42 @@ impl PeerRequester<'_> {
     pub async fn replicate_to(
         self,
         node: NodeId,
-        server: &ServerName,
+        server: &PlacementUnit,
         copy: HomeCopy,
     ) -> Result<(), PlacementError> {
         self.ask(node, PlacementRequest::Keep(server.clone(), copy)).await
     }
 
-    pub async fn revert_at(self, node: NodeId, server: &ServerName) -> Result<(), PlacementError> {
+    pub async fn revert_at(self, node: NodeId, server: &PlacementUnit) -> Result<(), PlacementError> {
         self.ask(node, PlacementRequest::Revert(server.clone())).await
+    }
+
+    pub async fn snapshot_at(
+        self,
+        node: NodeId,
+        share: &PlacementUnit,
+        at: Timestamp,
+    ) -> Result<Option<HomeCopy>, PlacementError> {
+        self.ask(node, PlacementRequest::Snapshot(share.clone(), at))
+            .await
+    }
+
+    pub async fn restore_snapshot_at(
+        self,
+        node: NodeId,
+        share: &PlacementUnit,
+        at: Timestamp,
+    ) -> Result<(), PlacementError> {
+        self.ask(node, PlacementRequest::RestoreSnapshot(share.clone(), at))
+            .await
+    }
+
+    /// Whoever waits for the placement asks again.
+    pub async fn ask_for_placement(self, share: &PlacementUnit) {
+        if let Some(leader) = self.cluster.log().and_then(|log| log.status().leader) {
+            let asking = self.ask::<()>(leader, PlacementRequest::Place(share.clone()));
+            let _ = tokio::time::timeout(REPORT_TIMEOUT, asking).await;
+        }
     }
 
     /// Asks for work on a server's files.
@@ -135,7 +169,7 @@ impl PeerRequester<'_> {
     pub async fn facts_of(
         self,
         node: NodeId,
-        servers: &[ServerName],
+        servers: &[PlacementUnit],
     ) -> Result<Vec<LocalFacts>, PlacementError> {
         let mut facts = Vec::with_capacity(servers.len());
         for servers in servers.chunks(REPORTS_AT_ONCE_MAX) {
@@ -153,7 +187,7 @@ impl PeerRequester<'_> {
     pub async fn piece_of(
         self,
         node: NodeId,
-        server: &ServerName,
+        server: &PlacementUnit,
         id: &BlobId,
         offset: u64,
     ) -> Result<Bytes, PlacementError> {

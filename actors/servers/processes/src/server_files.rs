@@ -4,14 +4,15 @@
 //! A server's folder keeps its name through a rename, and stays in place while the server can be restored. So no kill and no absent
 //! node can leave a move half done.
 //!
-//! `servers/NAME/` has `homes/`, with a private folder for each user of a sandbox; `packages/`, which a sandbox changes only in its layer; and the
-//! lists of a server that is stopped while idle.
+//! `servers/NAME/` has `homes/`, with the private folder of a sandbox; `shares/NUMBER/homes/`, with one for each person of that share;
+//! `packages/`, which a sandbox changes only in its layer; and the lists of a server that is stopped while idle.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{fmt, fs, io};
 
 use tempfile::TempDir;
+use troupe_protocol::cluster::Share;
 use troupe_protocol::server::ServerName;
 use troupe_runtime::clock;
 use troupe_sandbox::{Launcher, layer};
@@ -22,6 +23,7 @@ use troupe_outbound::sources::ServerSource;
 use crate::command_home::CommandHome;
 
 const FOLDER: &str = "servers";
+const SHARES: &str = "shares";
 /// No server can have these names.
 const TEMPORARY: &str = ".temporary";
 const REMOVED: &str = ".removed";
@@ -147,6 +149,14 @@ impl ServerFiles {
         {
             tracing::warn!(%server, %error, "cannot remove the files of a removed server");
         }
+    }
+}
+
+/// The folder with the `homes/` of a share, or of the first process, in a server's folder.
+pub fn folder_of_share(server_folder: &Path, share: Option<Share>) -> PathBuf {
+    match share {
+        Some(share) => server_folder.join(SHARES).join(share.to_string()),
+        None => server_folder.to_owned(),
     }
 }
 

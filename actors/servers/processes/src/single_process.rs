@@ -1,6 +1,7 @@
 //! Prevents a server from running twice at once: a new process starts when the last one has ended, unless that still
 //! answers calls.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -18,6 +19,8 @@ pub struct SingleProcess {
     /// The running processes: the last one, and replaced ones that still answer calls.
     running: watch::Sender<Vec<u32>>,
     output_bytes: AtomicU64,
+    /// The home of the last process, if that is a further person's without a sandbox.
+    pub personal_home: Mutex<Option<PathBuf>>,
 }
 
 /// A process that runs until this is dropped.
@@ -37,6 +40,7 @@ impl Default for SingleProcess {
             permits: Arc::new(Semaphore::new(1)),
             running: watch::Sender::new(Vec::new()),
             output_bytes: AtomicU64::new(0),
+            personal_home: Mutex::default(),
         }
     }
 }

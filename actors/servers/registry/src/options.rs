@@ -21,6 +21,7 @@ pub(crate) fn of_new(new: &NewServer) -> ServerPatch {
         answer_within_ms: new.answer_within_ms,
         calls_max: new.calls_max,
         process_per_capabilities: new.process_per_capabilities,
+        as_is: new.as_is,
         generation: new.generation,
         idle_stop_ms: new.idle_stop_ms,
         stateless: new.stateless,
@@ -68,6 +69,13 @@ pub(crate) fn apply(operation: &mut Operation, patch: &ServerPatch) -> Result<()
     if let Some(is_separate) = patch.process_per_capabilities {
         operation.process_per_capabilities = is_separate;
     }
+    if patch.as_is == Some(true) && !operation.is_process() {
+        return Err(RegistryError::field(
+            "as_is",
+            "can be set only for a server with a command",
+        ));
+    }
+    operation.as_is = operation.is_process() && patch.as_is.unwrap_or(operation.as_is);
     if patch.ca_certificate.is_some() {
         operation.ca_certificate = checked_ca_certificate(patch.ca_certificate.as_deref())?;
     }

@@ -139,10 +139,8 @@ pub(crate) fn follow_transport(operation: &mut Operation, stored: Option<&Operat
     let stored_process = stored.filter(|stored| stored.is_process());
     operation.stays_with_files =
         operation.is_process() && stored_process.is_none_or(|stored| stored.stays_with_files);
-    // Otherwise the migration would give one process to the callers who have had their own.
-    let ends_separation = |stored: &Operation| stored.separates_callers() && !operation.separates_callers();
-    operation.has_personal_default = operation.is_process()
-        && stored_process.is_none_or(|stored| stored.has_personal_default || ends_separation(stored));
+    operation.has_personal_default =
+        operation.is_process() && stored_process.is_none_or(|stored| stored.has_personal_default);
     if stored_process.is_none_or(|stored| stored.generation.is_some()) {
         operation.generation.get_or_insert(McpGeneration::Auto);
     }

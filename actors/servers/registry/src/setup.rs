@@ -119,6 +119,7 @@ impl RegistryDraft {
             tool_answer_within_ms: operation.tool_answer_within_ms,
             calls_max: operation.calls_max,
             process_per_capabilities: operation.process_per_capabilities.then_some(true),
+            as_is: operation.as_is.then_some(true),
             generation: operation
                 .generation
                 .filter(|generation| *generation != McpGeneration::Auto),

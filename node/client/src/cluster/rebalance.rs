@@ -4,7 +4,9 @@ use std::{fmt::Write as _, process::ExitCode, time::Duration};
 
 use clap::Args;
 use serde_json::json;
-use troupe_protocol::cluster::{RebalanceMove, RebalanceReport, RebalanceRequest, StayCause};
+use troupe_protocol::cluster::{
+    PlacementUnit, RebalanceMove, RebalanceReport, RebalanceRequest, Share, StayCause,
+};
 
 use crate::client::Client;
 use crate::error::CliError;
@@ -33,13 +35,14 @@ pub async fn run(client: &Client, args: &RebalanceArgs, output: Output) -> Resul
     let mut result = send(client, &request).await?;
     request.dry_run = false;
     // Each server moves once, unless something else keeps changing the cluster.
-    let steps_max: u32 = result.nodes.iter().map(|node| node.servers).sum();
+    let servers: usize = result.nodes.iter().map(|node| node.servers as usize).sum();
+    let steps_max = servers * (1 + Share::all().count());
     for number in 1..=steps_max {
         if args.dry_run || result.planned.is_empty() {
             break;
         }
         let step = send(client, &request).await?;
-        let progress = format!("[{number}/{}]", number as usize + step.planned.len());
+        let progress = format!("[{number}/{}]", number + step.planned.len());
         for moved in &step.moved {
             output.note(&format!("{progress} moved {}", describe_move(moved)));
         }
@@ -72,7 +75,11 @@ async fn send(client: &Client, request: &RebalanceRequest) -> Result<RebalanceRe
 }
 
 fn describe_move(planned: &RebalanceMove) -> String {
-    format!("{} from {} to {}", planned.server, planned.from, planned.to)
+    format!("{} from {} to {}", unit_of(planned), planned.from, planned.to)
+}
+
+fn unit_of(planned: &RebalanceMove) -> PlacementUnit {
+    PlacementUnit::new(&planned.server, planned.share)
 }
 
 fn describe(result: &RebalanceReport) -> String {
@@ -81,10 +88,24 @@ fn describe(result: &RebalanceReport) -> String {
         let _ = writeln!(text, "would move {}", describe_move(planned));
     }
     for failed in &result.failed {
-        let _ = writeln!(text, "{} did not move: {}", failed.attempt.server, failed.error);
+        let _ = writeln!(
+            text,
+            "{} did not move: {}",
+            unit_of(&failed.attempt),
+            failed.error
+        );
     }
     if !result.moved.is_empty() {
-        let _ = writeln!(text, "moved {}", counted(result.moved.len() as u64, "server"));
+        let shares = result.moved.iter().filter(|moved| moved.share.is_some()).count();
+        let _ = write!(
+            text,
+            "moved {}",
+            counted((result.moved.len() - shares) as u64, "server")
+        );
+        if shares > 0 {
+            let _ = write!(text, " and {} of people", counted(shares as u64, "share"));
+        }
+        text.push('\n');
     } else if text.is_empty() {
         text.push_str("nothing to move\n");
     }

@@ -213,6 +213,10 @@ pub struct AddArgs {
     /// state [default: all clients use the same process].
     #[arg(long, requires = "command", help_heading = headings::SHARING)]
     process_per_capabilities: bool,
+    /// Run COMMAND as it is for each person who has their own process by --sharing or --accounts: without what its recipe changes
+    /// for further people, and in the node's home folder unless it has a sandbox [default: each person has their own files].
+    #[arg(long, requires = "command", help_heading = headings::SHARING)]
+    as_is: bool,
     /// Generation of MCP in which the server is called, if it has both: auto, legacy (up to 2025-11-25) or modern (2026-07-28) [default: auto].
     ///
     /// With auto, a call runs in its client's generation if the server has a URL, --stateless or --sharing per_session. A shared
@@ -441,6 +445,7 @@ impl AddArgs {
             calls_max: self.calls_max,
             sharing: self.sharing,
             process_per_capabilities: self.process_per_capabilities.then_some(true),
+            as_is: self.as_is.then_some(true),
             generation: self.generation,
             ca_certificate: local_files::certificates(self.ca_file.as_deref())?,
             accounts: self.accounts,

@@ -8,6 +8,7 @@
 //! - [`keepers`]: the servers; [`notebook`]: the one with slow calls and late writes
 //! - [`copies`]: copies and backups during slow calls, and without free space; [`costs`]: their benchmark
 //! - [`renames`]: a file renames such a server
+//! - [`shares`]: the people of a server on several nodes; [`sleeping`]: their benchmark
 
 mod copies;
 mod costs;
@@ -15,6 +16,8 @@ mod keepers;
 mod notebook;
 mod renames;
 mod run;
+mod shares;
+mod sleeping;
 
 use std::panic::{AssertUnwindSafe, resume_unwind};
 use std::time::Duration;

@@ -47,7 +47,10 @@ async fn process_of(caller: &Api) -> String {
 /// The homes of the server's further people that have this file.
 fn homes_with(node: &Node, file: &str) -> Vec<PathBuf> {
     let servers = fs::read_dir(node.data().join("servers")).unwrap().flatten();
-    let homes = servers.flat_map(|server| fs::read_dir(server.path().join("homes")).into_iter().flatten());
+    let inside =
+        |entry: fs::DirEntry, folder: &str| fs::read_dir(entry.path().join(folder)).into_iter().flatten();
+    let shares = servers.flat_map(|server| inside(server, "shares")).flatten();
+    let homes = shares.flat_map(|share| inside(share, "homes"));
     let files = homes.map(|home| home.unwrap().path().join("home").join(file));
     files.filter(|file| file.exists()).collect()
 }

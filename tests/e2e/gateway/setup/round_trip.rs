@@ -85,6 +85,7 @@ async fn derived_settings(node: &Node) -> Vec<Value> {
         let data_path = operation.get("data_path").filter(|_| !has_secrets);
         let marks = [
             "has_agent_defaults",
+            "has_personal_default",
             "sharing_chosen",
             "stays_with_files",
             "generation",

@@ -59,6 +59,8 @@ impl Backups {
                 servers.push(home.server.to_string());
             }
         }
+        // The shares of a server follow each other.
+        servers.dedup();
         Ok(servers)
     }
 

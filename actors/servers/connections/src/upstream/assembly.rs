@@ -11,6 +11,7 @@ use troupe_policy::CallSource;
 use troupe_protocol::id::ActorPath;
 use troupe_runtime::{ChildSpec, Mailbox, OpaqueArc, SupervisorSpec, System};
 
+use crate::upstream::addresses::ConnectionAddresses;
 use crate::upstream::call::handle::UpstreamsHandle;
 use crate::upstream::call::handle::windows::serve_window_reports;
 use crate::upstream::connection_key::{ConnectionIdentity, address_of};
@@ -48,9 +49,14 @@ impl UpstreamsHandle {
         let starter = Mailbox::new(system, path.child(STARTER), STARTER_MESSAGES_MAX);
         let runners = Mailbox::new(system, path.child(RUNNERS), RUNNERS_MESSAGES_MAX);
         let supervisor = SupervisorSpec::new(system, path).stops_together();
+        let gate = Arc::default();
         let connection_pool = OpaqueArc::new(UpstreamConnectionPool {
             system: system.clone(),
-            gate: Arc::default(),
+            addresses: ConnectionAddresses {
+                servers: Arc::clone(&servers),
+                gate: Arc::clone(&gate),
+            },
+            gate,
             settings: Arc::new(settings),
             servers: Arc::clone(&servers),
             logins: Logins::new(Arc::clone(&secrets)),

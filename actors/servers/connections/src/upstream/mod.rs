@@ -24,6 +24,7 @@
 //! The sessions and the last lists are replicated. All other state is cached: after a restart of the node, it is rebuilt from the registry.
 
 mod account;
+mod addresses;
 mod assembly;
 mod call;
 mod connection_key;
@@ -76,6 +77,7 @@ pub use transport::endpoint::UpstreamSettings;
 pub use transport::http::ParamHeaders;
 pub use transport::stdio::sandboxed::LockedVersions;
 use troupe_policy::params;
+pub use troupe_processes::server_files::folder_of_share;
 pub use watch::{ResourceWatch, WatchError};
 
 pub use troupe_policy::stored_results::LongCallOutcome;

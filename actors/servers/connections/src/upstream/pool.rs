@@ -33,13 +33,14 @@ use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::UpstreamInfo;
 use troupe_runtime::{AskError, Deadline, FastMap, Mailbox, SupervisorHandle, System};
 
+use crate::upstream::addresses::ConnectionAddresses;
 use crate::upstream::connection_key::ConnectionKey;
 use crate::upstream::events::UpstreamEvent;
 use crate::upstream::logs::ServerLogs;
 use crate::upstream::pooled_server::lists::AnnouncedListChanges;
 use crate::upstream::pooled_server::placement::DrainState;
 use crate::upstream::pooled_server::{ConnectionState, NodeServices, PooledServer};
-use crate::upstream::processes::ProcessesByServer;
+use crate::upstream::processes::ProcessesByUnit;
 use crate::upstream::remote::RemoteServer;
 use crate::upstream::remote::statuses::RemoteStatuses;
 use crate::upstream::session::open_windows::OpenWindows;
@@ -53,6 +54,7 @@ use sessions::OpenSessions;
 use token_exchange::TokenExchanges;
 use troupe_logins::{BearerTokens, Logins};
 use troupe_outbound::sources::{SecretSource, ServerSource};
+use troupe_protocol::cluster::PlacementUnit;
 use troupe_protocol::mcp::Era;
 
 /// Dedicated connections by server and key.
@@ -65,6 +67,7 @@ pub(in crate::upstream) struct UpstreamConnectionPool {
     pub gate: Arc<CallGate>,
     pub settings: Arc<UpstreamSettings>,
     pub servers: Arc<dyn ServerSource>,
+    pub addresses: ConnectionAddresses,
     pub secrets: Arc<dyn SecretSource>,
     pub logins: Logins,
     pub bearers: Arc<BearerTokens>,
@@ -86,7 +89,7 @@ pub(in crate::upstream) struct UpstreamConnectionPool {
     pub leaving: Arc<DrainState>,
     /// Connections to servers that have moved to other nodes, with calls that still run.
     pub finishing: FinishingServers,
-    pub processes: ProcessesByServer,
+    pub processes: ProcessesByUnit,
     /// Subscriptions to resources.
     pub watches: Arc<ResourceWatches>,
     /// Times of the last announced list changes.
@@ -114,6 +117,7 @@ impl UpstreamConnectionPool {
             gate: &self.gate,
             settings: &self.settings,
             servers: &*self.servers,
+            addresses: &self.addresses,
             cluster: &self.cluster,
             news: &self.news,
             leaving: &self.leaving,
@@ -329,6 +333,7 @@ impl UpstreamConnectionPool {
         let remote = Arc::new(RemoteServer::new(
             name.clone(),
             self.cluster.clone(),
+            self.addresses.clone(),
             self.settings.calls_in_flight_max,
             self.settings.message_bytes_max,
         ));
@@ -376,6 +381,13 @@ impl UpstreamConnectionPool {
             .pooled_server(name)
             .and_then(|pooled_server| pooled_server.handshake.info.load_full());
         own.or_else(|| self.remote_statuses.info(name))
+    }
+
+    /// This node's connections whose processes belong to a unit.
+    pub fn connections_in(&self, unit: &PlacementUnit) -> Vec<Arc<PooledServer>> {
+        let mut connections = self.connections_to(&unit.server);
+        connections.retain(|connection| connection.processes.unit == *unit);
+        connections
     }
 
     /// This node's connections to a server.

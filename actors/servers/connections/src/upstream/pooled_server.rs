@@ -28,11 +28,12 @@ use troupe_runtime::clock;
 use troupe_runtime::{Deadline, Mailbox, OpaqueArc, System};
 
 use crate::upstream::account::AccountKey;
-use crate::upstream::connection_key::{ConnectionKey, address_of, is_of_all_callers, is_of_person};
+use crate::upstream::addresses::ConnectionAddresses;
+use crate::upstream::connection_key::{ConnectionKey, is_of_all_callers, is_of_person};
 use crate::upstream::failure::TransportFailure;
 use crate::upstream::in_flight::{CallTable, CallerId};
 use crate::upstream::logs::ServerLogs;
-use crate::upstream::processes::ProcessesByServer;
+use crate::upstream::processes::ProcessesByUnit;
 use crate::upstream::processes::ServerProcesses;
 use crate::upstream::retry::RetryBudget;
 use crate::upstream::session::open_windows::OpenWindows;
@@ -124,7 +125,8 @@ pub(in crate::upstream) struct NodeServices<'a> {
     pub news: &'a Arc<SharedStatus>,
     pub leaving: &'a Arc<DrainState>,
     pub logs: &'a ServerLogs,
-    pub processes: &'a ProcessesByServer,
+    pub addresses: &'a ConnectionAddresses,
+    pub processes: &'a ProcessesByUnit,
     pub open_windows: &'a Arc<OpenWindows>,
     pub announced_list_changes: &'a Arc<AnnouncedListChanges>,
 }
@@ -179,7 +181,7 @@ impl PooledServer {
         let settings = Arc::clone(node.settings);
         let identity = &connection_key.identity;
         let is_personal = node.servers.accounts(&name) == Accounts::Personal;
-        let processes = node.processes.of(&name);
+        let processes = node.processes.of(&node.addresses.unit_of(&name, identity));
         let single_process = Arc::<SingleProcess>::default();
         let log = node.logs.of_connection(&name, identity);
         Self {
@@ -216,7 +218,7 @@ impl PooledServer {
                 transport,
             ),
             phase: AtomicPhase::default(),
-            placement: ServerPlacement::new(node, address_of(&name, identity)),
+            placement: ServerPlacement::new(node, node.addresses.of(&name, identity)),
             handshake: HandshakeState::default(),
             activity: ConnectionActivity::new(),
             files: ProcessFiles::new(

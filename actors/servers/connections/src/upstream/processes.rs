@@ -1,4 +1,4 @@
-//! All processes of one server on this node, for the component that moves and copies the server's files.
+//! The processes of a server's first unit, or of a share of its people, on this node, for the component that moves and copies the server's files.
 //!
 //! # Layout
 //! - `disk_writes`: evidence that a process has written files; `process_tree`: what the system tells about a process
@@ -19,7 +19,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::time::Instant;
-use troupe_protocol::server::ServerName;
+use troupe_protocol::cluster::PlacementUnit;
 
 use running_calls::RunningCalls;
 use troupe_processes::single_process::SingleProcess;
@@ -29,12 +29,12 @@ const KILL_NOTICED_WITHIN: Duration = Duration::from_secs(5);
 
 /// Looks after the files of servers.
 pub trait HomeManager: Send + Sync + 'static {
-    /// Returns when a process of the server may start on this node: the server belongs here, and so do its files. Otherwise, the
+    /// Returns when a process of the unit may start on this node: the unit belongs here, and so do its files. Otherwise, the
     /// reason, which every user may read.
-    fn before_start<'a>(&'a self, server: &'a ServerName) -> BoxFuture<'a, Result<(), String>>;
+    fn before_start<'a>(&'a self, unit: &'a PlacementUnit) -> BoxFuture<'a, Result<(), String>>;
 
-    /// Records that a process of the server has written to a disk during a call.
-    fn has_written<'a>(&'a self, server: &'a ServerName) -> BoxFuture<'a, ()>;
+    /// Records that a process of the unit has written to a disk during a call.
+    fn has_written<'a>(&'a self, unit: &'a PlacementUnit) -> BoxFuture<'a, ()>;
 }
 
 /// The name of a home is the time of its server's registration, a dash, and its owner.
@@ -44,20 +44,33 @@ pub(in crate::upstream) fn owner_of(home: &str) -> &str {
 
 /// The processes of all servers.
 #[derive(Default)]
-pub(in crate::upstream) struct ProcessesByServer {
+pub(in crate::upstream) struct ProcessesByUnit {
     /// Weak, because it uses the connections. Absent in tests of connections alone.
     pub homes: OnceLock<Weak<dyn HomeManager>>,
-    by_server: Mutex<HashMap<ServerName, Weak<ServerProcesses>>>,
+    by_unit: Mutex<HashMap<PlacementUnit, Weak<ServerProcesses>>>,
 }
 
-impl ProcessesByServer {
-    pub fn of(&self, server: &ServerName) -> Arc<ServerProcesses> {
-        let mut by_server = self.by_server.lock();
-        if let Some(known) = by_server.get(server).and_then(Weak::upgrade) {
+impl ProcessesByUnit {
+    /// Whether a unit has a connection or a process, also one that is starting or ending.
+    pub fn is_awake(&self, unit: &PlacementUnit) -> bool {
+        let known = self.by_unit.lock().get(unit).and_then(Weak::upgrade);
+        known.is_some_and(|known| {
+            known.are_running()
+                || known
+                    .calls_by_home
+                    .lock()
+                    .values()
+                    .any(|calls| calls.strong_count() > 0)
+        })
+    }
+
+    pub fn of(&self, unit: &PlacementUnit) -> Arc<ServerProcesses> {
+        let mut by_unit = self.by_unit.lock();
+        if let Some(known) = by_unit.get(unit).and_then(Weak::upgrade) {
             return known;
         }
         let processes = Arc::new(ServerProcesses {
-            server: server.clone(),
+            unit: unit.clone(),
             homes: self.homes.get().cloned(),
             running: Arc::default(),
             starts: tokio::sync::RwLock::default(),
@@ -66,15 +79,15 @@ impl ProcessesByServer {
             has_other_callers: AtomicBool::new(false),
             killed_at: Mutex::default(),
         });
-        by_server.retain(|_, known| known.strong_count() > 0);
-        by_server.insert(server.clone(), Arc::downgrade(&processes));
+        by_unit.retain(|_, known| known.strong_count() > 0);
+        by_unit.insert(unit.clone(), Arc::downgrade(&processes));
         processes
     }
 }
 
-/// The processes of one server on this node: those of all callers, and those that are about to end.
+/// The processes of one unit on this node, also those that are about to end.
 pub struct ServerProcesses {
-    server: ServerName,
+    pub(in crate::upstream) unit: PlacementUnit,
     homes: Option<Weak<dyn HomeManager>>,
     pub(in crate::upstream) running: Arc<SingleProcess>,
     starts: tokio::sync::RwLock<()>,
@@ -93,12 +106,12 @@ impl ServerProcesses {
             return Ok(());
         };
         let homes = homes.upgrade().ok_or("the node is stopping")?;
-        homes.before_start(&self.server).await
+        homes.before_start(&self.unit).await
     }
 
     pub(in crate::upstream) async fn report_writes(&self) {
         if let Some(homes) = self.homes.as_ref().and_then(Weak::upgrade) {
-            homes.has_written(&self.server).await;
+            homes.has_written(&self.unit).await;
         }
     }
 

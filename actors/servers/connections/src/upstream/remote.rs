@@ -24,7 +24,8 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::upstream::UpstreamInfo;
 use troupe_protocol::wire::AsJson;
 
-use crate::upstream::connection_key::{ConnectionIdentity, ConnectionKey, address_of};
+use crate::upstream::addresses::ConnectionAddresses;
+use crate::upstream::connection_key::{ConnectionIdentity, ConnectionKey};
 use crate::upstream::in_flight::options::CallOptions;
 use crate::upstream::in_flight::{CallTable, NewCall};
 use crate::upstream::params::Envelope;
@@ -61,6 +62,7 @@ pub(in crate::upstream) struct RemoteServer {
     /// The server's lists; removed when its owner reports a change.
     pub lists: ListCache,
     pub cluster: ClusterHandle,
+    addresses: ConnectionAddresses,
     pub(super) replicas: Replicas,
     message_bytes_max: usize,
     /// The server's information for certain clients, and when it was read.
@@ -99,7 +101,13 @@ impl RemoteCallError {
 }
 
 impl RemoteServer {
-    pub fn new(name: ServerName, cluster: ClusterHandle, calls_max: usize, message_bytes_max: usize) -> Self {
+    pub fn new(
+        name: ServerName,
+        cluster: ClusterHandle,
+        addresses: ConnectionAddresses,
+        calls_max: usize,
+        message_bytes_max: usize,
+    ) -> Self {
         Self {
             calls: Arc::new(CallTable::new(name.clone(), calls_max)),
             long_calls: Arc::new(CallTable::new(name.clone(), calls_max)),
@@ -107,6 +115,7 @@ impl RemoteServer {
             replicas: Replicas::default(),
             name,
             cluster,
+            addresses,
             message_bytes_max,
             infos: Mutex::default(),
             answers: Mutex::default(),
@@ -224,7 +233,13 @@ impl RemoteServer {
             .flatten();
         let params = with_token.as_deref().or(envelope.params);
         let request = wire::request_id(options.caller());
-        let address = &route(&self.cluster, &self.name, &connection_key.identity, replica);
+        let address = &route(
+            &self.cluster,
+            &self.addresses,
+            &self.name,
+            &connection_key.identity,
+            replica,
+        );
         let question = UpstreamRequest::Request {
             method: method.to_owned(),
             params: self.text_of(address, method, params, options.deadline).await?,
@@ -259,7 +274,13 @@ impl RemoteServer {
     }
 
     fn address(&self, connection_key: &ConnectionKey) -> Address {
-        route(&self.cluster, &self.name, &connection_key.identity, None)
+        route(
+            &self.cluster,
+            &self.addresses,
+            &self.name,
+            &connection_key.identity,
+            None,
+        )
     }
 
     /// The node that runs the server now.
@@ -346,7 +367,7 @@ impl RemoteServer {
         news: SessionNews,
         deadline: Deadline,
     ) {
-        let address = address_of(&self.name, &identity);
+        let address = self.addresses.of(&self.name, &identity);
         let question = UpstreamRequest::Session { identity, news };
         let sent = self.ask(&address, "a change of a session", question, None, deadline);
         if let Err(trouble) = sent.await {
@@ -378,7 +399,7 @@ impl RemoteServer {
         deadline: Deadline,
     ) -> Result<(UpstreamResponse, String), RemoteCallError> {
         let began = Instant::now();
-        let trouble = |error| self.trouble(what, began, error);
+        let trouble = |error| self.trouble(address, what, began, error);
         let stream = self.cluster.stream(address, &question, deadline);
         let mut stream = stream.map_err(trouble)?;
         let mut text = String::new();
@@ -470,7 +491,7 @@ impl RemoteServer {
         Ok(Some(RequestText::Uploaded(upload)))
     }
 
-    fn trouble(&self, what: &str, began: Instant, error: ClusterError) -> RemoteCallError {
+    fn trouble(&self, address: &Address, what: &str, began: Instant, error: ClusterError) -> RemoteCallError {
         let server = self.name.clone();
         let method = what.to_owned();
         match &error {
@@ -488,21 +509,21 @@ impl RemoteServer {
             }),
             _ if error.is_harmless_to_repeat() => RemoteCallError::NotAsked(UpstreamError::NoOwner {
                 server,
-                reason: self.reason(&error).into(),
+                reason: self.reason(address, &error).into(),
                 code: error.code(),
             }),
             _ => RemoteCallError::Final(UpstreamError::NoOwner {
                 server,
-                reason: self.reason(&error).into(),
+                reason: self.reason(address, &error).into(),
                 code: error.code(),
             }),
         }
     }
 
     /// The reason without the address: the whole error names the server already.
-    fn reason(&self, error: &ClusterError) -> Failure {
+    fn reason(&self, address: &Address, error: &ClusterError) -> Failure {
         match error {
-            ClusterError::Elsewhere { detail, .. } => why_away(&self.cluster, &self.name)
+            ClusterError::Elsewhere { detail, .. } => why_away(&self.cluster, &self.name, address)
                 .unwrap_or_else(|| Failure::described(detail).with_advice("retry")),
             error => Failure::described(self.cluster.describe(error)),
         }
@@ -539,6 +560,7 @@ impl RemoteServer {
 /// node's requests.
 pub(super) fn route(
     cluster: &ClusterHandle,
+    addresses: &ConnectionAddresses,
     name: &ServerName,
     identity: &ConnectionIdentity,
     replica: Option<NodeId>,
@@ -550,20 +572,20 @@ pub(super) fn route(
     };
     match replica.or_else(former_replica) {
         Some(node) if identity.is_shared() => Address::of_replica(name.as_str(), node),
-        _ => address_of(name, identity),
+        _ => addresses.of(name, identity),
     }
 }
 
 /// Why no node runs a server whose node is away, and what to do.
-pub(super) fn why_away(cluster: &ClusterHandle, name: &ServerName) -> Option<Failure> {
-    let placement = cluster.placement_of(name.as_str())?;
+pub(super) fn why_away(cluster: &ClusterHandle, name: &ServerName, address: &Address) -> Option<Failure> {
+    let membership = cluster.membership();
+    let placement = address.placement_in(&membership.placements)?;
     let node = *placement.nodes.first()?;
     let stays = placement.stays.as_ref()?;
-    if cluster.membership().is_alive(node) {
+    if membership.is_alive(node) {
         return None;
     }
-    let node = cluster
-        .membership()
+    let node = membership
         .members
         .get(&node)
         .map(|member| member.name.to_string());

@@ -30,7 +30,7 @@ use troupe_protocol::mcp::{Era, method};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::{Deadline, OpaqueArc};
 
-use crate::upstream::connection_key::{ConnectionKey, address_of};
+use crate::upstream::connection_key::ConnectionKey;
 use crate::upstream::events::UpstreamEvent;
 use crate::upstream::in_flight::options::CallOptions;
 use crate::upstream::params::Envelope;
@@ -180,7 +180,9 @@ async fn make(
     let made = &mut *made;
     subscriptions.has_changed.store(false, Ordering::Release);
     if (connection_pool.is_placed(name) || connection_pool.locate_session(name, key).is_some())
-        && let ActorLocation::At(node, _) = connection_pool.cluster.locate(&address_of(name, &key.identity))
+        && let ActorLocation::At(node, _) = connection_pool
+            .cluster
+            .locate(&connection_pool.addresses.of(name, &key.identity))
     {
         subscriptions.wants.lock().of_nodes.clear();
         made.begin_at(SubscriptionTarget::Node(node));

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -20,6 +21,7 @@ pub(crate) struct CopyState {
     pub claims: u64,
     homes: Mutex<BTreeMap<String, Arc<HomeState>>>,
     pub publishing: tokio::sync::Mutex<PublishState>,
+    has_pending_work: AtomicBool,
 }
 
 /// The writing of copies into the server's record.
@@ -113,10 +115,22 @@ impl CopyState {
         lists
     }
 
-    /// The size of all homes at their latest looks.
-    pub fn bytes(&self) -> u64 {
+    /// The size of the largest home at its latest look.
+    pub fn largest_home_bytes(&self) -> u64 {
         let homes = self.homes.lock();
-        let sizes = homes.values().map(|home| home.status.lock().bytes);
-        sizes.fold(0, u64::saturating_add)
+        homes
+            .values()
+            .map(|home| home.status.lock().bytes)
+            .max()
+            .unwrap_or(0)
+    }
+
+    /// Keeps a share from resting, because its copy may lack something.
+    pub fn note_pending_work(&self) {
+        self.has_pending_work.store(true, Ordering::Relaxed);
+    }
+
+    pub fn take_pending_work(&self) -> bool {
+        self.has_pending_work.swap(false, Ordering::Relaxed)
     }
 }

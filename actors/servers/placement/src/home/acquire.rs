@@ -6,10 +6,10 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use troupe_connections::upstream::HomeManager;
 use troupe_protocol::api::Severity;
-use troupe_protocol::cluster::Placement;
+use troupe_protocol::cluster::PlacementUnit;
+use troupe_protocol::cluster::{Placement, Share};
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::NodeId;
-use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
 use troupe_runtime::blocking;
 use troupe_runtime::clock;
@@ -41,7 +41,7 @@ enum HomeSource {
 }
 
 impl HomeManager for PlacementContext {
-    fn before_start<'a>(&'a self, server: &'a ServerName) -> BoxFuture<'a, Result<(), String>> {
+    fn before_start<'a>(&'a self, server: &'a PlacementUnit) -> BoxFuture<'a, Result<(), String>> {
         Box::pin(async move {
             let ready = self.acquirer().wait_until_ready(server).await;
             ready.map_err(|error| match error {
@@ -58,7 +58,7 @@ impl HomeManager for PlacementContext {
         })
     }
 
-    fn has_written<'a>(&'a self, server: &'a ServerName) -> BoxFuture<'a, ()> {
+    fn has_written<'a>(&'a self, server: &'a PlacementUnit) -> BoxFuture<'a, ()> {
         Box::pin(async move {
             if let Err(error) = self.acquirer().note_writes(server).await {
                 tracing::debug!(%server, %error, "cannot record yet that a server writes to a disk");
@@ -74,7 +74,7 @@ pub(crate) struct FilesAcquirer<'a> {
 }
 
 impl FilesAcquirer<'_> {
-    async fn wait_until_ready(self, name: &ServerName) -> Result<(), PlacementError> {
+    async fn wait_until_ready(self, name: &PlacementUnit) -> Result<(), PlacementError> {
         let mut epochs = self.context.cluster.epochs();
         let patience = Deadline::within(PATIENCE);
         loop {
@@ -94,6 +94,8 @@ impl FilesAcquirer<'_> {
                         acquired => return acquired,
                     }
                 }
+            } else if needs.is_share() && !patience.is_over() {
+                self.context.peers().ask_for_placement(name).await;
             } else if let Some(on) = &needs.on
                 && !membership
                     .members
@@ -109,7 +111,7 @@ impl FilesAcquirer<'_> {
     }
 
     /// As [`acquire`](Self::acquire), and tries again while the holder may be failing or starting.
-    pub async fn acquire_patiently(self, name: &ServerName) -> Result<(), PlacementError> {
+    pub async fn acquire_patiently(self, name: &PlacementUnit) -> Result<(), PlacementError> {
         let mut patience = None;
         loop {
             let Err(error) = self.acquire(name).await else {
@@ -126,7 +128,7 @@ impl FilesAcquirer<'_> {
     }
 
     /// Makes this node the holder of the files of a server that it may run.
-    pub async fn acquire(self, name: &ServerName) -> Result<(), PlacementError> {
+    pub async fn acquire(self, name: &PlacementUnit) -> Result<(), PlacementError> {
         let local = self.context.local(name);
         let is_acquired = |needs: &ServerRequirements, placement: &Placement| {
             self.context
@@ -143,6 +145,9 @@ impl FilesAcquirer<'_> {
                 && needs.bound_to().is_none_or(|node| node == self.context.own)
         };
         let (needs, placement) = self.context.placed(name)?;
+        if needs.is_share() && needs.awaits_division {
+            return Err(PlacementError::Undecided);
+        }
         let has_own_files = needs.written_on.is_some() && needs.is_sandboxed;
         let has_other_homes = |(_, homes): &mut (_, Option<HomesInUse>)| {
             (homes.is_some() || has_own_files) && *homes != needs.homes()
@@ -166,20 +171,24 @@ impl FilesAcquirer<'_> {
             return Err(PlacementError::NotHere);
         }
         if needs.is_carried() {
-            self.acquire_local_files(name, &placement).await?;
+            if needs.is_sandboxed {
+                self.acquire_local_files(name, &placement).await?;
+            } else {
+                self.acquire_after_late_writes(name, &placement).await?;
+            }
             *local.copy_state.lock() = Default::default();
             self.acquire_home(&needs, &placement).await?;
         } else {
-            self.acquire_without_home(name, &placement).await?;
+            self.acquire_after_late_writes(name, &placement).await?;
         }
         *local.claimed.lock() = Some((placement.since, needs.homes()));
         Ok(())
     }
 
     /// Waits for the end of the former process, which may have written to its disk until then.
-    async fn acquire_without_home(
+    async fn acquire_after_late_writes(
         self,
-        name: &ServerName,
+        name: &PlacementUnit,
         placement: &Placement,
     ) -> Result<(), PlacementError> {
         if let Some(moving) = placement
@@ -204,12 +213,14 @@ impl FilesAcquirer<'_> {
     /// Fails if files bind the server to another node, unless an administrator has let it go without them.
     async fn acquire_local_files(
         self,
-        name: &ServerName,
+        name: &PlacementUnit,
         placement: &Placement,
     ) -> Result<(), PlacementError> {
         let (needs, _) = self.context.placed(name)?;
         match needs.bound_to().filter(|node| *node != self.context.own) {
             None => Ok(()),
+            // The planner is about to move it to the first process.
+            Some(_) if needs.uses_common_files => Err(PlacementError::NotHere),
             Some(_) if placement.forced_to == Some(self.context.own) => self.note_written_here(&needs).await,
             // Its command has just named a path of that node, and the planner is about to place it there.
             Some(_) if needs.written_on.is_none() && placement.moving.is_none() => {
@@ -256,9 +267,17 @@ impl FilesAcquirer<'_> {
                 event = said.map(|(severity, text)| (name, severity, text));
             }
         }
-        if after.is_restored {
-            // The backup may have been written after the changed package had run.
+        // The backup may have been written after the changed package had run, and a new share has nothing to go back to.
+        if after.is_restored || (needs.is_share() && !after.has_home()) {
             after.started_change = snapshot::awaited_change(self.context, name);
+        }
+        if !needs.is_share() && !after.has_home() {
+            let entry = self.context.registry.view().get(name.server.as_str());
+            let has_people = folders
+                .home_names()?
+                .iter()
+                .any(|home| Share::of_home(home).is_some());
+            after.is_divided = !has_people && entry.is_some_and(|entry| entry.operation.has_shares());
         }
         after.holder = self.context.own;
         after.is_restored = false;
@@ -301,7 +320,14 @@ impl FilesAcquirer<'_> {
         let has_never_run = needs.stays_with_files && !self.context.folders(name)?.homes().exists();
         // It does not start here. Without a claim it is free to go to a node that can run it.
         let stays_free = has_never_run
-            && (!needs.is_enabled || self.context.upstreams.packages().cannot_run(name).await.is_some());
+            && (!needs.is_enabled
+                || self
+                    .context
+                    .upstreams
+                    .packages()
+                    .cannot_run(&name.server)
+                    .await
+                    .is_some());
         Ok((!stays_free).then_some(HomeSource::Own))
     }
 
@@ -359,7 +385,7 @@ impl FilesAcquirer<'_> {
     /// for a copy that was made during a call.
     async fn replace_homes(
         self,
-        name: &ServerName,
+        name: &PlacementUnit,
         mut copy: Option<HomeCopy>,
         files: &mut FilesRecord,
     ) -> Result<Option<String>, PlacementError> {
@@ -396,16 +422,16 @@ impl FilesAcquirer<'_> {
     }
 
     /// Their unread results tell of files that the server no longer has.
-    pub(super) async fn outdate_long_calls(self, name: &ServerName) {
+    pub(super) async fn outdate_long_calls(self, name: &PlacementUnit) {
         if let Some(kept) = self.context.upstreams.gate().stored_results() {
-            kept.changes().note_replaced_files(name).await;
+            kept.changes().note_replaced_files(&name.server).await;
         }
     }
 
     /// Returns the ID of the copy's archive.
     pub(super) async fn unpack(
         self,
-        name: &ServerName,
+        name: &PlacementUnit,
         copy: &HomeCopy,
         to: &Path,
     ) -> Result<BlobId, PlacementError> {
@@ -419,7 +445,7 @@ impl FilesAcquirer<'_> {
 
     pub(super) async fn discard_homes(
         self,
-        name: &ServerName,
+        name: &PlacementUnit,
         superseded: Vec<BlobId>,
         ending: &'static str,
     ) -> Result<(), PlacementError> {
@@ -434,9 +460,9 @@ impl FilesAcquirer<'_> {
         Ok(())
     }
 
-    pub(super) fn files_away(self, name: &ServerName, node: NodeId) -> PlacementError {
+    pub(super) fn files_away(self, name: &PlacementUnit, node: NodeId) -> PlacementError {
         PlacementError::FilesAway {
-            server: name.clone(),
+            server: name.server.clone(),
             node: self.context.cluster.name_of(node),
         }
     }
@@ -452,10 +478,17 @@ impl FilesAcquirer<'_> {
             .await
     }
 
-    async fn note_writes(self, name: &ServerName) -> Result<(), PlacementError> {
+    async fn note_writes(self, name: &PlacementUnit) -> Result<(), PlacementError> {
         let (needs, _) = self.context.placed(name)?;
         if self.context.watches_writes(&needs) {
-            self.note_written_here(&needs).await?;
+            // All units use that folder, so all of them have to stay with it.
+            let first = needs
+                .uses_common_files
+                .then(|| self.context.needs(&PlacementUnit::first(&name.server)));
+            let writer = first.flatten().unwrap_or(needs);
+            if writer.written_on.is_none() {
+                self.note_written_here(&writer).await?;
+            }
         }
         self.context
             .upstreams

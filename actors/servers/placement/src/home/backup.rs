@@ -1,4 +1,4 @@
-//! The homes of servers in a backup, which has one archive for each server.
+//! The homes of servers in a backup, which has one archive for each first process and each share.
 
 use std::fs::File;
 use std::io::Read;
@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
+use troupe_protocol::cluster::{PlacementUnit, Share};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
@@ -20,7 +21,6 @@ use crate::copies::archive::homes_in;
 use crate::copies::chunker::chunks_of;
 use crate::copies::index::{CopyIndex, HomeVersion, HomeVersions, write_list};
 use crate::error::PlacementError;
-use crate::needs::ServerRequirements;
 use crate::record::{CopyLayout, FilesRecord, HomeCopy, key_of};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -29,6 +29,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SavedHome {
     pub server: ServerName,
+    /// Absent for its first process.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    share: Option<Share>,
     /// Absent if it is the server's name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     folder: Option<String>,
@@ -70,13 +73,8 @@ pub(crate) struct HomeBackups<'a> {
 impl HomeBackups<'_> {
     pub async fn save_homes(self) -> Result<SavedHomes, PlacementError> {
         let folder = self.context.upstreams.local_servers().temporary_folder()?;
-        let registry = self.context.registry.view();
-        let servers: Vec<ServerRequirements> = registry
-            .entries()
-            .filter_map(|entry| self.context.needs_of(entry))
-            .collect();
         let mut homes = Vec::new();
-        for needs in servers {
+        for needs in self.context.all_units() {
             let Some(mut files) = self.context.files.get(&needs.key())? else {
                 continue;
             };
@@ -89,8 +87,9 @@ impl HomeBackups<'_> {
                 files.copy = None;
             }
             homes.push(SavedHome {
-                folder: Some(needs.folder).filter(|folder| folder != needs.name.as_str()),
-                server: needs.name,
+                folder: Some(needs.folder).filter(|folder| folder != needs.name.server.as_str()),
+                share: needs.name.share,
+                server: needs.name.server,
                 registered_at: needs.registered_at,
                 files,
                 is_incomplete: is_incomplete || is_scattered,
@@ -102,7 +101,7 @@ impl HomeBackups<'_> {
     /// Gets a new archive into the folder, or else the latest copy. Returns it, and whether it may lack something.
     async fn save_home(
         self,
-        server: &ServerName,
+        server: &PlacementUnit,
         files: &FilesRecord,
         folder: &Path,
     ) -> (Option<HomeCopy>, bool) {
@@ -134,7 +133,7 @@ impl HomeBackups<'_> {
     /// Puts a copy's versions between calls into a folder, as an archive that is named by its ID.
     async fn archive_into(
         self,
-        server: &ServerName,
+        server: &PlacementUnit,
         copy: &HomeCopy,
         folder: &Path,
     ) -> Result<HomeCopy, PlacementError> {
@@ -199,13 +198,14 @@ impl HomeBackups<'_> {
             .as_deref()
             .filter(is_name)
             .unwrap_or(saved.server.as_str());
-        let key = key_of(folder, saved.registered_at);
+        let unit = PlacementUnit::new(&saved.server, saved.share);
+        let key = unit.key_under(&key_of(folder, saved.registered_at));
         let mut files = saved.files.clone();
         files.copy = if archive.is_some() { files.copy } else { None };
         let current = self.context.files.get(&key)?;
         match (&mut files.copy, archive) {
             (Some(copy), Some(archive)) => {
-                let folders = self.context.folders(&saved.server)?.named(folder);
+                let folders = self.context.folders(&unit)?.named(folder);
                 *copy = self.import(archive, folders, copy).await?;
                 if let Some(current) = current {
                     files.holder = current.holder;
@@ -236,12 +236,8 @@ impl HomeBackups<'_> {
 
     /// A server that waits for a node gets its files when that is there.
     fn next_to_be_restored(self) -> Option<ServerName> {
-        let registry = self.context.registry.view();
         let membership = self.context.cluster.membership();
-        let mut servers = registry
-            .entries()
-            .filter_map(|entry| self.context.needs_of(entry));
-        let pending = servers.find(|needs| {
+        let pending = self.context.all_units().into_iter().find(|needs| {
             let has_node = match self.context.placement_of(needs) {
                 Some(placement) => membership.is_alive(placement.nodes[0]),
                 None => membership
@@ -251,6 +247,6 @@ impl HomeBackups<'_> {
             };
             has_node && needs.is_carried() && needs.files.as_ref().is_some_and(|files| files.is_restored)
         });
-        pending.map(|needs| needs.name)
+        pending.map(|needs| needs.name.server)
     }
 }

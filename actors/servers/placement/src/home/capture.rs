@@ -1,13 +1,13 @@
 //! One home at one moment, as chunks on this node.
 
 use std::collections::HashSet;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 use tokio::time::Instant;
 use troupe_blobs::{BlobBatch, BlobPins, BlobService};
 use troupe_connections::upstream::{HomeProcesses, mapped_inodes};
-use troupe_protocol::server::ServerName;
+use troupe_protocol::cluster::PlacementUnit;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
 use troupe_runtime::try_blocking;
@@ -16,7 +16,7 @@ use troupe_store::BlobId;
 use crate::context::PlacementContext;
 use crate::copies::archive::HomeListing;
 use crate::copies::chunks::{CLOCK_TICK, HomeScan, SegmentCache};
-use crate::copies::index::{HomeVersion, write_list};
+use crate::copies::index::{CopyIndex, HomeVersion, write_list};
 use crate::copies::state::HomeState;
 use crate::error::PlacementError;
 use crate::home::copy::HomeCopier;
@@ -59,7 +59,7 @@ impl HomeCapture {
 /// Reads one home. Its owner holds the home's cache, so no other task pauses its processes.
 pub(super) struct HomeReader<'a> {
     shared: &'a PlacementContext,
-    server: &'a ServerName,
+    server: &'a PlacementUnit,
     home: &'a str,
     root: PathBuf,
     cache: tokio::sync::MutexGuard<'a, SegmentCache>,
@@ -80,7 +80,7 @@ struct BlockingRead {
 impl<'a> HomeCopier<'a> {
     pub(super) async fn home_reader(
         self,
-        server: &'a ServerName,
+        server: &'a PlacementUnit,
         home: &'a str,
         state: &'a HomeState,
     ) -> Result<HomeReader<'a>, PlacementError> {
@@ -202,6 +202,34 @@ impl BlockingRead {
             read_at: Instant::now(),
         })
     }
+}
+
+/// Stores homes that no process uses. Blocks.
+pub(super) fn read_unused_homes(
+    blobs: &BlobService,
+    root: &Path,
+    homes: Vec<String>,
+    taken_at: Timestamp,
+) -> Result<(CopyIndex, BlobPins), PlacementError> {
+    let mut batch = blobs.batch();
+    let mut index = CopyIndex::default();
+    for home in homes {
+        let reading = BlockingRead {
+            blobs: blobs.clone(),
+            root: root.to_owned(),
+            home,
+            processes: Vec::new(),
+            is_paused: false,
+            taken_at,
+        };
+        let capture = reading.read(&mut SegmentCache::default(), &mut batch)?;
+        index
+            .homes
+            .entry(reading.home)
+            .or_default()
+            .add(capture.version, false);
+    }
+    Ok((index, batch.finish()?))
 }
 
 async fn finish(batch: BlobBatch) -> Result<BlobPins, PlacementError> {

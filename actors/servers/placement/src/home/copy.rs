@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 use troupe_protocol::cluster::Placement;
+use troupe_protocol::cluster::PlacementUnit;
 use troupe_protocol::id::NodeId;
-use troupe_protocol::server::ServerName;
 use troupe_protocol::text::shortened;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::blocking;
@@ -32,7 +32,7 @@ const COPIED_BYTES_PER_S: f64 = 4e6;
 const POLL_SHARE: u32 = 20;
 /// The same for the pauses of its processes.
 const PAUSE_SHARE: u32 = 10;
-/// The time between two looks at a home that is not copied, or that no process uses.
+/// The time between two looks at a home that is not copied, or at a shared one that no process uses.
 const POLL_INTERVAL_MAX: Duration = Duration::from_secs(30);
 const PATIENCE: CaptureWait = CaptureWait {
     wait: Duration::from_secs(1),
@@ -70,7 +70,7 @@ impl HomeCopier<'_> {
             .filter(|files| needs.is_carried() && files.is_held_by(self.context.own))
     }
 
-    fn held_server(self, name: &ServerName) -> Option<HeldServer> {
+    fn held_server(self, name: &PlacementUnit) -> Option<HeldServer> {
         let (needs, placement) = self.context.placed(name).ok()?;
         let files = self.held_files(&needs)?.clone();
         let membership = self.context.cluster.membership();
@@ -84,14 +84,14 @@ impl HomeCopier<'_> {
 
     pub(super) fn home_states(
         self,
-        name: &ServerName,
+        name: &PlacementUnit,
         state: &CopyState,
     ) -> Result<BTreeMap<String, Arc<HomeState>>, PlacementError> {
         Ok(state.of_homes(self.context.folders(name)?.home_names()?))
     }
 
     /// The homes of a server that are due for a look for changes.
-    pub fn homes_to_copy(self, name: &ServerName) -> Vec<String> {
+    pub fn homes_to_copy(self, name: &PlacementUnit) -> Vec<String> {
         let Some(held) = self.held_server(name) else {
             return Vec::new();
         };
@@ -108,14 +108,20 @@ impl HomeCopier<'_> {
                 return true;
             };
             look.needs_repeat |= processes.may_use_home(home);
-            Instant::now() >= look.next_not_before
-                && (look.needs_repeat || look.began.elapsed() > POLL_INTERVAL_MAX)
+            if look.needs_repeat {
+                held.state.note_pending_work();
+            }
+            let is_polled = name.share.is_none() && look.began.elapsed() > POLL_INTERVAL_MAX;
+            Instant::now() >= look.next_not_before && (look.needs_repeat || is_polled)
         });
+        if !homes.is_empty() {
+            held.state.note_pending_work();
+        }
         homes.into_keys().collect()
     }
 
     /// Has the second node keep the changes of a home.
-    pub async fn copy_home(self, name: &ServerName, home: &str) -> Result<(), PlacementError> {
+    pub async fn copy_home(self, name: &PlacementUnit, home: &str) -> Result<(), PlacementError> {
         let Some(held) = self.held_server(name) else {
             return Ok(());
         };
@@ -152,7 +158,7 @@ impl HomeCopier<'_> {
     /// Ends the work when the server leaves, because its next node waits for this one's last copy.
     async fn while_here<T>(
         self,
-        name: &ServerName,
+        name: &PlacementUnit,
         work: impl Future<Output = Result<T, PlacementError>>,
     ) -> Result<T, PlacementError> {
         let has_left = |placement: &Placement| !placement.runs_on(self.context.own);
@@ -165,7 +171,7 @@ impl HomeCopier<'_> {
     /// Returns the time until the next look.
     async fn copy_if_changed(
         self,
-        name: &ServerName,
+        name: &PlacementUnit,
         home: &str,
         held: &HeldServer,
         state: &HomeState,
@@ -177,7 +183,7 @@ impl HomeCopier<'_> {
         let listing = self.list_home(name, home).await?;
         let rest = began.elapsed() * POLL_SHARE;
         state.status.lock().bytes = listing.bytes;
-        let is_too_large = held.state.bytes() > self.context.home_bytes_max;
+        let is_too_large = listing.bytes > self.context.home_bytes_max;
         let (Some(second), false) = (held.second, is_too_large) else {
             // Versions that are not renewed would keep deleted data.
             let mut status = state.status.lock();
@@ -233,7 +239,7 @@ impl HomeCopier<'_> {
 
     pub(super) async fn list_home(
         self,
-        name: &ServerName,
+        name: &PlacementUnit,
         home: &str,
     ) -> Result<HomeListing, PlacementError> {
         let root = self.context.folders(name)?.homes();
@@ -261,7 +267,7 @@ impl HomeCopier<'_> {
     /// Has the second node fetch one version, so that a large one does not hold up the index of all homes.
     async fn send_version(
         self,
-        name: &ServerName,
+        name: &PlacementUnit,
         home: &str,
         capture: &HomeCapture,
         second: NodeId,
@@ -278,7 +284,7 @@ impl HomeCopier<'_> {
     }
 
     /// Writes the newest versions into the server's record, or why there are none.
-    pub async fn publish_copy(self, name: &ServerName) -> Result<(), PlacementError> {
+    pub async fn publish_copy(self, name: &PlacementUnit) -> Result<(), PlacementError> {
         let Some(state) = self.held_server(name).map(|held| held.state) else {
             return Ok(());
         };
@@ -293,10 +299,15 @@ impl HomeCopier<'_> {
         after
             .revertible
             .take_if(|revertible| revertible.until < clock::now());
-        let homes = self.home_states(name, &state)?;
+        let mut homes = self.home_states(name, &state)?;
+        if name.share.is_some() {
+            after.home_count = u32::try_from(homes.len()).unwrap_or(u32::MAX);
+        }
         let has_all_sizes = homes.values().all(|home| home.status.lock().last_look.is_some());
-        if state.bytes() > self.context.home_bytes_max {
-            // Without a limit to its age, it would be worse than none.
+        let is_too_large = state.largest_home_bytes() > self.context.home_bytes_max;
+        // Without a limit to its age, the copy of such a home would be worse than none.
+        homes.retain(|_, home| home.status.lock().bytes <= self.context.home_bytes_max);
+        if is_too_large && homes.is_empty() {
             after.copy = None;
             after.revertible = None;
             after.trouble = Some(CopyProblem::TooLarge);
@@ -312,13 +323,22 @@ impl HomeCopier<'_> {
                     publishing.not_before = Some(Instant::now() + COPY_INTERVAL);
                     // The next looks store the chunks again that this node may have lost.
                     for home in homes.values() {
-                        home.status.lock().stamp = None;
+                        let mut status = home.status.lock();
+                        status.stamp = None;
+                        if let Some(look) = &mut status.last_look {
+                            look.needs_repeat = true;
+                        }
                     }
                 }
             } else if held.second.is_none() {
                 publishing.failure = None;
             }
-            after.trouble = lasting_failure(&homes, &publishing);
+            after.trouble = is_too_large
+                .then_some(CopyProblem::TooLarge)
+                .or_else(|| lasting_failure(&homes, &publishing));
+        }
+        if publishing.failure.is_some() {
+            state.note_pending_work();
         }
         if after == held.files {
             return Ok(());
@@ -330,7 +350,7 @@ impl HomeCopier<'_> {
 
     async fn renew_index(
         self,
-        name: &ServerName,
+        name: &PlacementUnit,
         homes: &BTreeMap<String, Arc<HomeState>>,
         second: NodeId,
         publishing: &mut PublishState,
@@ -375,14 +395,29 @@ impl HomeCopier<'_> {
     }
 
     /// On the holder: copies the changed homes without waiting for their turn.
-    pub async fn hasten_copy(self, name: &ServerName) {
+    pub async fn hasten_copy(self, name: &PlacementUnit) {
         let Some(held) = self.held_server(name) else {
             return;
         };
         // The node's loop tries again, and a failure that lasts becomes a warning.
-        for home in self.home_states(name, &held.state).unwrap_or_default().keys() {
-            let _ = self.copy_home(name, home).await;
+        for (home, state) in self.home_states(name, &held.state).unwrap_or_default() {
+            let is_copied = state
+                .status
+                .lock()
+                .last_look
+                .is_some_and(|look| !look.needs_repeat);
+            let is_asleep = name.share.is_some()
+                && !self
+                    .context
+                    .upstreams
+                    .local_servers()
+                    .processes(name)
+                    .may_use_home(&home);
+            if !(is_asleep && is_copied) {
+                let _ = self.copy_home(name, &home).await;
+            }
         }
+        held.state.note_pending_work();
         held.state.publishing.lock().await.not_before = None;
         let _ = self.publish_copy(name).await;
     }

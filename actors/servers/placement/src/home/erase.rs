@@ -7,11 +7,12 @@ use std::time::SystemTime;
 
 use troupe_blobs::BlobService;
 use troupe_connections::upstream::ConnectionOwner;
+use troupe_protocol::cluster::PlacementUnit;
 use troupe_runtime::try_blocking;
 use troupe_store::BlobId;
 use troupe_store::files::remove_foreign_folder;
 
-use super::folders::{SET_ASIDE, copies_in, copy_in, entries};
+use super::folders::{SET_ASIDE, copies_in, copy_in, entries, units_in};
 use super::snapshot::SNAPSHOTS;
 use crate::context::PlacementContext;
 use crate::copies::archive::homes_in;
@@ -118,9 +119,17 @@ impl HomeEraser<'_> {
             .filter_map(|entry| self.context.needs_of(entry))
             .collect();
         let mut is_done = true;
+        let mut folders = Vec::new();
         for folder in entries(&root)? {
             let server = servers.iter().find(|needs| folder.ends_with(&needs.folder));
-            let name = server.map(|needs| needs.name.clone());
+            let unit = |share| server.map(|needs| PlacementUnit::new(&needs.name.server, share));
+            folders.extend(
+                units_in(&folder)
+                    .into_iter()
+                    .map(|(share, folder)| (unit(share), folder)),
+            );
+        }
+        for (name, folder) in folders {
             let local = name
                 .as_ref()
                 .map(|name| self.context.local(name))
@@ -130,6 +139,8 @@ impl HomeEraser<'_> {
             let clearing = unwanted.clone();
             let needed = needs.as_ref().and_then(ServerRequirements::needed_copy).cloned();
             let is_in_needed = try_blocking(move || clearing.clear(&folder, needed.as_ref())).await?;
+            // The holder counts the homes again, and renews the copy.
+            local.copy_state.lock().note_pending_work();
             if is_in_needed && let Some(needs) = needs {
                 is_done = false;
                 self.drop_unrenewable_copy(&needs).await?;

@@ -2,8 +2,10 @@
 //!
 //! `servers/NAME/homes/` is what the server uses. `servers/NAME/copies/` has an empty file `ID.index` for each copy whose blobs stay on
 //! this node, and the archives of release 0.4, named by their IDs. Homes that no longer count, and that no other node went on from, are
-//! moved to `servers/.set-aside/NAME.TIME`.
+//! moved to `servers/.set-aside/NAME.TIME`. A share has the same two folders in `servers/NAME/shares/NUMBER/`, and is named
+//! `NAME.share-NUMBER` elsewhere.
 
+use std::fmt::Display;
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
@@ -11,7 +13,8 @@ use std::time::{Duration, SystemTime};
 
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use tempfile::{NamedTempFile, TempDir};
-use troupe_protocol::server::ServerName;
+use troupe_connections::upstream::folder_of_share;
+use troupe_protocol::cluster::{PlacementUnit, Share};
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
 use troupe_store::BlobId;
@@ -29,30 +32,73 @@ const INDEX_ENDING: &str = ".index";
 /// How long a copy stays that the record does not name: another node may be reading it, or its record may be on its way.
 const UNUSED_COPY_RETENTION: Duration = Duration::from_secs(30);
 
-/// The folder of one server on this node.
+/// The folder of one unit on this node.
 #[derive(Debug, Clone)]
 pub(crate) struct ServerFolders {
-    server: ServerName,
+    unit: PlacementUnit,
+    server_folder: PathBuf,
     folder: PathBuf,
 }
 
 impl PlacementContext {
-    pub fn folders(&self, server: &ServerName) -> Result<ServerFolders, PlacementError> {
-        let folder = self
-            .upstreams
-            .local_servers()
-            .folder_of(server)
-            .ok_or(PlacementError::NotHere)?;
-        let server = server.clone();
-        Ok(ServerFolders { server, folder })
+    pub fn folders(&self, unit: &PlacementUnit) -> Result<ServerFolders, PlacementError> {
+        let folder = self.upstreams.local_servers().folder_of(&unit.server);
+        Ok(ServerFolders::new(
+            unit.clone(),
+            folder.ok_or(PlacementError::NotHere)?,
+        ))
     }
 }
 
 impl ServerFolders {
+    fn new(unit: PlacementUnit, server_folder: PathBuf) -> Self {
+        Self {
+            folder: folder_of_share(&server_folder, unit.share),
+            unit,
+            server_folder,
+        }
+    }
+
     /// For a server that is not registered yet.
-    pub(super) fn named(mut self, folder: &str) -> Self {
-        self.folder.set_file_name(folder);
-        self
+    pub(super) fn named(self, folder: &str) -> Self {
+        Self::new(self.unit, self.server_folder.with_file_name(folder))
+    }
+
+    /// The unit's name among the folders of all servers, with this in the place of the server.
+    fn label(&self, server: impl Display) -> String {
+        match self.unit.share {
+            Some(share) => format!("{server}.share-{share}"),
+            None => server.to_string(),
+        }
+    }
+
+    /// Lets new folders on the way to the unit's survive a power cut.
+    fn sync_parents(&self) -> Result<(), PlacementError> {
+        let parents = self.folder.ancestors();
+        for folder in parents.take_while(|folder| {
+            folder.starts_with(self.server_folder.parent().unwrap_or(&self.server_folder))
+        }) {
+            sync_folder(folder)?;
+        }
+        Ok(())
+    }
+
+    /// Moves homes of another unit here. Those that they replace are set aside.
+    pub(super) fn take_homes(&self, from: &Self, homes: &[String]) -> Result<(), PlacementError> {
+        fs::create_dir_all(self.homes())?;
+        self.sync_parents()?;
+        let replaced = self.temporary()?;
+        for home in homes.iter().filter(|home| self.homes().join(home).exists()) {
+            fs::rename(self.homes().join(home), replaced.path().join(home))?;
+        }
+        if !entries(replaced.path())?.is_empty() {
+            self.set_aside(replaced.path(), super::set_aside::REQUESTED_ENDING)?;
+        }
+        for home in homes {
+            fs::rename(from.homes().join(home), self.homes().join(home))?;
+        }
+        sync_folder(&self.homes())?;
+        Ok(sync_folder(&from.homes())?)
     }
 
     pub fn homes(&self) -> PathBuf {
@@ -68,12 +114,7 @@ impl ServerFolders {
 
     /// The names of the homes.
     pub(super) fn home_names(&self) -> io::Result<Vec<String>> {
-        let mut names = Vec::new();
-        for home in entries(&self.homes())? {
-            let name = home.file_name().unwrap_or_default();
-            names.push(name.to_string_lossy().into_owned());
-        }
-        Ok(names)
+        names_in(&self.homes())
     }
 
     pub(super) fn copies(&self) -> PathBuf {
@@ -88,9 +129,7 @@ impl ServerFolders {
     pub(super) fn keep_index(&self, id: &BlobId) -> Result<(), PlacementError> {
         if !self.copies().exists() {
             fs::create_dir_all(self.copies())?;
-            for folder in self.folder.ancestors().take(2) {
-                sync_folder(folder)?;
-            }
+            self.sync_parents()?;
         }
         let file = self.copies().join(format!("{id}{INDEX_ENDING}"));
         File::create(file)?.set_modified(SystemTime::now())?;
@@ -130,8 +169,12 @@ impl ServerFolders {
 
     /// Moves a folder with homes to where nothing deletes it. Returns its path, and the same within the data folder.
     pub(super) fn set_aside(&self, homes: &Path, ending: &str) -> io::Result<(PathBuf, String)> {
-        let name = format!("{}.{}{ending}", self.server, clock::now().unix_ms());
-        let folder = self.folder.with_file_name(SET_ASIDE);
+        let name = format!(
+            "{}.{}{ending}",
+            self.label(&self.unit.server),
+            clock::now().unix_ms()
+        );
+        let folder = self.server_folder.with_file_name(SET_ASIDE);
         fs::create_dir_all(&folder)?;
         fs::rename(homes, folder.join(&name))?;
         Ok((folder.join(&name), format!("servers/{SET_ASIDE}/{name}")))
@@ -153,12 +196,29 @@ impl ServerFolders {
         Ok(sync_folder(&self.homes())?)
     }
 
+    fn folder_label(&self) -> String {
+        self.label(self.server_folder.file_name().unwrap_or_default().display())
+    }
+
     /// `servers/KIND/FOLDER.TIME`
     pub(super) fn beside(&self, kind: &str, time: Timestamp) -> PathBuf {
-        let name = self.folder.file_name().unwrap_or_default().display();
-        self.folder
-            .with_file_name(kind)
-            .join(format!("{name}.{}", time.unix_ms()))
+        let name = format!("{}.{}", self.folder_label(), time.unix_ms());
+        self.server_folder.with_file_name(kind).join(name)
+    }
+
+    /// All such folders that exist, with their times.
+    pub(super) fn all_beside(&self, kind: &str) -> io::Result<Vec<(Timestamp, PathBuf)>> {
+        let mut found = Vec::new();
+        for folder in entries(&self.server_folder.with_file_name(kind))? {
+            if folder
+                .file_stem()
+                .is_some_and(|label| *label == *self.folder_label())
+                && let Some(time) = time_of(&folder)
+            {
+                found.push((time, folder));
+            }
+        }
+        Ok(found)
     }
 
     /// The files of the copies that are no longer needed, and what unfinished work has left.
@@ -194,7 +254,27 @@ pub(super) fn entries(folder: &Path) -> io::Result<Vec<PathBuf>> {
     }
 }
 
-/// The files of the copies in a server's folder.
+pub(super) fn names_in(folder: &Path) -> io::Result<Vec<String>> {
+    let paths = entries(folder)?;
+    let names = paths.iter().map(|path| path.file_name().unwrap_or_default());
+    Ok(names.map(|name| name.to_string_lossy().into_owned()).collect())
+}
+
+/// The time at the end of a folder's name.
+pub(super) fn time_of(folder: &Path) -> Option<Timestamp> {
+    Some(Timestamp::from_unix_ms(
+        folder.extension()?.to_str()?.parse().ok()?,
+    ))
+}
+
+/// The folders of the first process and of the shares that exist in a server's folder.
+pub(super) fn units_in(server_folder: &Path) -> Vec<(Option<Share>, PathBuf)> {
+    let shares = std::iter::once(None).chain(Share::all().map(Some));
+    let folders = shares.map(|share| (share, folder_of_share(server_folder, share)));
+    folders.filter(|(_, folder)| folder.is_dir()).collect()
+}
+
+/// The files of the copies in a unit's folder.
 pub(super) fn copies_in(folder: &Path) -> io::Result<Vec<PathBuf>> {
     entries(&folder.join(COPIES))
 }
@@ -211,7 +291,7 @@ pub(super) fn copy_in(file: &Path) -> Option<(BlobId, CopyLayout)> {
 /// The indexes that the folders of all servers name.
 pub(super) fn indexes_in(root: &Path) -> io::Result<Vec<BlobId>> {
     let mut indexes = Vec::new();
-    for folder in entries(root)? {
+    for (_, folder) in entries(root)?.iter().flat_map(|server| units_in(server)) {
         for file in copies_in(&folder)? {
             if let Some((id, CopyLayout::Chunks)) = copy_in(&file) {
                 indexes.push(id);

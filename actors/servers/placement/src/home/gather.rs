@@ -4,9 +4,9 @@
 use std::fs;
 use std::path::Path;
 
+use troupe_protocol::cluster::PlacementUnit;
 use troupe_protocol::cluster::{Address, EntityKind, Placement};
 use troupe_protocol::id::NodeId;
-use troupe_protocol::server::ServerName;
 use troupe_runtime::try_blocking;
 use troupe_store::BlobId;
 use troupe_store::files::sync_folder;
@@ -51,7 +51,7 @@ pub(super) async fn gather_homes(
 /// Returns the ID of the node's homes if all of them are here now, so that the node deletes them. Otherwise it sets them aside.
 async fn fetch_homes(
     context: &PlacementContext,
-    name: &ServerName,
+    name: &PlacementUnit,
     node: NodeId,
 ) -> Result<Option<BlobId>, PlacementError> {
     let membership = context.cluster.membership();
@@ -71,10 +71,10 @@ async fn fetch_homes(
 }
 
 /// The node that has run the process of this home, except in failovers. A home's name ends as the address of its process does.
-fn usual_node(server: &ServerName, home: &str, members: &[NodeId]) -> Option<NodeId> {
+fn usual_node(server: &PlacementUnit, home: &str, members: &[NodeId]) -> Option<NodeId> {
     // The shared process has run on the holder.
     let (_, person) = home.split_once('-').filter(|(_, person)| *person != "shared")?;
-    Address::new(EntityKind::Upstream, format!("{server}/{person}")).owner_among(members)
+    Address::new(EntityKind::Upstream, format!("{}/{person}", server.server)).owner_among(members)
 }
 
 /// Takes the fetched homes that are current, or that this node lacks. Returns whether it has taken all. Blocks.

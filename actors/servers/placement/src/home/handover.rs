@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures::{StreamExt, TryStreamExt};
 use troupe_blobs::BlobPins;
-use troupe_protocol::server::ServerName;
+use troupe_protocol::cluster::PlacementUnit;
 use troupe_runtime::clock;
 use troupe_runtime::try_blocking;
 
@@ -53,7 +53,7 @@ pub(crate) struct HomeHandover<'a> {
 
 impl HomeHandover<'_> {
     /// See [`Question::Release`](crate::wire::PlacementRequest::Release).
-    pub async fn release(self, name: &ServerName) -> Result<Option<HomeCopy>, PlacementError> {
+    pub async fn release(self, name: &PlacementUnit) -> Result<Option<HomeCopy>, PlacementError> {
         let local = self.context.local(name);
         let processes = self.context.upstreams.local_servers().processes(name);
         let check_has_left = || match self.context.placed(name)? {
@@ -76,7 +76,7 @@ impl HomeHandover<'_> {
             return Ok(None);
         }
         let copy = self
-            .copy_between_calls(name, self.context.copier().held_files(&needs))
+            .copy_between_calls(name, self.context.copier().held_files(&needs), &[])
             .await?;
         if copy.is_outdated {
             return Err(PlacementError::Busy);
@@ -85,7 +85,7 @@ impl HomeHandover<'_> {
     }
 
     /// See [`Question::Copy`](crate::wire::PlacementRequest::Copy).
-    pub async fn copy_for_backup(self, name: &ServerName) -> Result<Option<HomeCopy>, PlacementError> {
+    pub async fn copy_for_backup(self, name: &PlacementUnit) -> Result<Option<HomeCopy>, PlacementError> {
         let local = self.context.local(name);
         let _folders = local.folders.read().await;
         let needs = self.context.needs(name);
@@ -95,21 +95,26 @@ impl HomeHandover<'_> {
         else {
             return Ok(None);
         };
-        let mut bytes = 0u64;
-        for home in self.context.folders(name)?.home_names()? {
-            bytes = bytes.saturating_add(self.context.copier().list_home(name, &home).await?.bytes);
+        let homes = self.context.folders(name)?.home_names()?;
+        let mut too_large = Vec::new();
+        for home in &homes {
+            if self.context.copier().list_home(name, home).await?.bytes > self.context.home_bytes_max {
+                too_large.push(home.clone());
+            }
         }
-        if bytes > self.context.home_bytes_max {
+        if !homes.is_empty() && too_large == homes {
             return Ok(None);
         }
-        let copy = self.copy_between_calls(name, Some(files)).await?;
+        let mut copy = self.copy_between_calls(name, Some(files), &too_large).await?;
+        copy.is_outdated |= !too_large.is_empty();
         Ok(Some(copy))
     }
 
     async fn copy_between_calls(
         self,
-        name: &ServerName,
+        name: &PlacementUnit,
         files: Option<&FilesRecord>,
+        left_out: &[String],
     ) -> Result<HomeCopy, PlacementError> {
         let taken_at = clock::now();
         let state = self
@@ -126,6 +131,9 @@ impl HomeHandover<'_> {
         }
         let mut captures = Vec::new();
         for (home, state) in self.context.copier().home_states(name, &state)? {
+            if left_out.contains(&home) {
+                continue;
+            }
             let recorded = recorded.homes.remove(&home).unwrap_or_default();
             captures.push(async move { self.quiet_home(name, home, &state, recorded).await });
         }
@@ -142,7 +150,7 @@ impl HomeHandover<'_> {
 
     async fn quiet_home(
         self,
-        server: &ServerName,
+        server: &PlacementUnit,
         name: String,
         state: &HomeState,
         mut versions: HomeVersions,
@@ -187,7 +195,7 @@ impl HomeHandover<'_> {
     }
 
     /// The files that [`tidy`](Self::tidy) is going to remove. Blocks.
-    pub fn outdated_copies(self, name: &ServerName) -> Vec<PathBuf> {
+    pub fn outdated_copies(self, name: &PlacementUnit) -> Vec<PathBuf> {
         let Ok(folders) = self.context.folders(name) else {
             return Vec::new();
         };
@@ -213,7 +221,7 @@ impl HomeHandover<'_> {
     }
 
     /// Removes what this node no longer needs of a server: outdated copies, and homes that another node has taken over.
-    pub async fn tidy(self, name: &ServerName) -> Result<(), PlacementError> {
+    pub async fn tidy(self, name: &PlacementUnit) -> Result<(), PlacementError> {
         let folders = self.context.folders(name)?;
         if !folders.homes().exists() && !folders.copies().exists() {
             return Ok(());
@@ -243,7 +251,7 @@ impl HomeHandover<'_> {
     }
 
     /// Returns `false` while another node may be reading a copy that no record names.
-    async fn discard_former_homes(self, name: &ServerName) -> Result<bool, PlacementError> {
+    async fn discard_former_homes(self, name: &PlacementUnit) -> Result<bool, PlacementError> {
         let local = self.context.local(name);
         let _folders = local.folders.write().await;
         let (needs, placement) = self.context.placed(name)?;

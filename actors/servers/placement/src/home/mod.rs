@@ -1,4 +1,4 @@
-//! The private home folders of a sandboxed server, which belong to the cluster.
+//! The private home folders of a sandboxed server, and of each share of a server's people, which belong to the cluster.
 //!
 //! Each home is copied by itself, as a tar archive that is cut into chunks. The holder reads what has changed while the server runs,
 //! and pauses the home's processes only for what has changed since then. The second node fetches the chunks that it lacks. A copy made
@@ -11,13 +11,15 @@
 //! - `transfer`: a copy between nodes; `whole_archives`: the same for copies from before format 5
 //! - `acquire`: how a node becomes the holder; `revert`: back to the copy between calls; `snapshot`: back to before an upgrade
 //! - `backup`: homes in backups; `expiry`: the end of what removals have set aside; `erase`: the homes of an erased user
-//! - `gather`: the homes of a server of format 3, which were on several nodes
+//! - `gather`: the homes of a server of format 3, which were on several nodes; `divide`: those that were not with their shares
+//! - `share_snapshots`: back to before an upgrade, for the shares
 //! - `set_aside`: the warning about homes that nothing went on from
 
 pub(crate) mod acquire;
 pub(crate) mod backup;
 mod capture;
 pub(crate) mod copy;
+pub(crate) mod divide;
 pub(crate) mod erase;
 pub(crate) mod expiry;
 mod folders;
@@ -25,6 +27,7 @@ mod gather;
 pub(crate) mod handover;
 pub(crate) mod revert;
 pub(crate) mod set_aside;
+pub(crate) mod share_snapshots;
 mod snapshot;
 pub(crate) mod transfer;
 pub(crate) mod whole_archives;

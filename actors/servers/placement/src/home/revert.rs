@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use troupe_protocol::api::Severity;
+use troupe_protocol::cluster::PlacementUnit;
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
 use troupe_runtime::clock;
@@ -25,12 +26,12 @@ pub(super) struct CopyDuringCall {
 
 impl CopyDuringCall {
     /// What the event of the failover adds.
-    pub fn advice(&self, name: &ServerName) -> String {
+    pub fn advice(&self, name: &PlacementUnit) -> String {
         let risk = "That copy was made during a call, so a file may be half written.";
         match &self.revertible {
             Some(revertible) => format!(
-                "{risk} To go back to the last copy made between calls, at {}, run `troupe server revert-files {name}`.",
-                revertible.taken_at
+                "{risk} To go back to the last copy made between calls, at {}, run `troupe server revert-files {}`.",
+                revertible.taken_at, name.server
             ),
             None => format!("{risk} There is no copy from before that call."),
         }
@@ -64,15 +65,23 @@ impl HomeReverter<'_> {
     }
 
     /// See [`PlacementHandle::revert_files`](crate::PlacementHandle::revert_files).
-    pub async fn revert_files(self, name: &ServerName) -> Result<(), PlacementError> {
+    pub async fn revert_files(self, server: &ServerName) -> Result<(), PlacementError> {
         self.context
             .files
             .linearize(Deadline::within(WRITE_TIMEOUT))
             .await?;
-        let files = self.context.needs(name).and_then(|needs| needs.files);
-        let files = files.filter(|files| files.revertible_to().is_some());
-        let files = files.ok_or_else(|| PlacementError::NothingToRevert(name.clone()))?;
-        self.context.peers().revert_at(files.holder, name).await?;
+        let entry = self.context.registry.view().get(server.as_str());
+        let units = entry.into_iter().flat_map(|entry| self.context.units_of(&entry));
+        let mut units: Vec<_> = units
+            .filter_map(|needs| Some((needs.name, needs.files?)))
+            .collect();
+        units.retain(|(_, files)| files.revertible_to().is_some());
+        if units.is_empty() {
+            return Err(PlacementError::NothingToRevert(server.clone()));
+        }
+        for (name, files) in units {
+            self.context.peers().revert_at(files.holder, &name).await?;
+        }
         self.context
             .files
             .linearize(Deadline::within(WRITE_TIMEOUT))
@@ -81,7 +90,7 @@ impl HomeReverter<'_> {
     }
 
     /// On the holder. Only the homes that were copied during a call are replaced.
-    pub async fn revert_here(self, name: &ServerName) -> Result<(), PlacementError> {
+    pub async fn revert_here(self, name: &PlacementUnit) -> Result<(), PlacementError> {
         let local = self.context.local(name);
         let _folders = local.folders.write().await;
         let (needs, _) = self.context.placed(name)?;
@@ -93,7 +102,7 @@ impl HomeReverter<'_> {
             .copier()
             .held_files(&needs)
             .ok_or(PlacementError::NotHere)?;
-        let nothing = || PlacementError::NothingToRevert(name.clone());
+        let nothing = || PlacementError::NothingToRevert(name.server.clone());
         // No copy is recorded meanwhile, so the record stays as it is read here.
         let state = self.context.copy_state(name, files.claims);
         let _publishing = state.publishing.lock().await;

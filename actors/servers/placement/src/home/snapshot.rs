@@ -9,7 +9,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use troupe_protocol::api::Severity;
-use troupe_protocol::server::{ServerEntry, ServerName};
+use troupe_protocol::cluster::PlacementUnit;
+use troupe_protocol::server::ServerEntry;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
 use troupe_runtime::{Deadline, try_blocking};
@@ -19,7 +20,8 @@ use troupe_store::files::sync_folder;
 use troupe_store::replicated::WRITE_TIMEOUT;
 use troupe_store::{RecordBatch, retry_on_conflict};
 
-use super::folders::{ServerFolders, entries};
+use super::folders::{ServerFolders, entries, time_of};
+use super::share_snapshots::restore_shares;
 use crate::context::PlacementContext;
 use crate::error::PlacementError;
 
@@ -31,7 +33,7 @@ pub const CALLS_END_TIMEOUT: Duration = Duration::from_secs(15);
 /// The homes of one server on this node, and their snapshots.
 pub struct HomeSnapshots {
     shared: Arc<PlacementContext>,
-    server: ServerName,
+    server: PlacementUnit,
     folders: ServerFolders,
     /// The name of the home that all callers share.
     shared_home: String,
@@ -40,10 +42,11 @@ pub struct HomeSnapshots {
 impl HomeSnapshots {
     /// `None` for a server without homes on this node.
     pub(crate) fn of(shared: &Arc<PlacementContext>, server: &ServerEntry) -> Option<Self> {
-        let folders = shared.folders(&server.name).ok()?;
+        let first = PlacementUnit::first(&server.name);
+        let folders = shared.folders(&first).ok()?;
         folders.has_home_of(server.created_at).then(|| Self {
             shared: Arc::clone(shared),
-            server: server.name.clone(),
+            server: first,
             folders,
             shared_home: format!("{}-shared", server.created_at.unix_ms()),
         })
@@ -71,6 +74,7 @@ impl HomeSnapshots {
     }
 
     /// Kills the server's processes, and brings back the homes of a snapshot. Those that they replace become the snapshot `kept_as`.
+    /// The shares of its people follow, on their nodes.
     ///
     /// # Errors
     /// As [`Self::take`].
@@ -86,37 +90,49 @@ impl HomeSnapshots {
             return Err(PlacementError::NotHere);
         }
         copy(&self.shared, self.folder(at), self.folder(kept_as)).await?;
-        self.shared
-            .upstreams
-            .local_servers()
-            .processes(&self.server)
-            .kill()
-            .await;
-        let copy = self.folder(kept_as);
-        let mut homes = self.folders.home_names()?;
-        homes.retain(|home| copy.join(home).exists());
-        self.folders.exchange(&copy, &homes)?;
-        self.shared.acquirer().outdate_long_calls(&self.server).await;
-        Ok(())
+        replace_homes(&self.shared, &self.server, &self.folder(kept_as)).await?;
+        restore_shares(&self.shared, &self.server.server, at).await
     }
 }
 
-/// The time of a change of the package that has left its snapshot to the server's node.
-pub(super) fn awaited_change(context: &PlacementContext, server: &ServerName) -> Option<Timestamp> {
+/// Kills the unit's processes, and swaps its homes with those in the folder. The caller holds the lock of the folders.
+pub(super) async fn replace_homes(
+    context: &PlacementContext,
+    unit: &PlacementUnit,
+    other: &Path,
+) -> Result<(), PlacementError> {
+    context.upstreams.local_servers().processes(unit).kill().await;
+    let folders = context.folders(unit)?;
+    let mut homes = folders.home_names()?;
+    homes.retain(|home| other.join(home).exists());
+    folders.exchange(other, &homes)?;
+    // The next looks must find the changes, also in the homes of sleeping people.
+    *context.local(unit).copy_state.lock() = Default::default();
+    context.local(unit).copy_state.lock().note_pending_work();
+    context.acquirer().outdate_long_calls(unit).await;
+    Ok(())
+}
+
+/// The time of a change of the package that has left its snapshot to the unit's node. An upgrade takes only that of the first process.
+pub(super) fn awaited_change(context: &PlacementContext, unit: &PlacementUnit) -> Option<Timestamp> {
     let view = context.registry.view();
-    let last = view.entry(server.as_str())?.operation.last_upgrade.as_ref()?;
-    last.needs_snapshot.then_some(last.at)
+    let operation = &view.entry(unit.server.as_str())?.operation;
+    let last = operation.last_upgrade.as_ref()?;
+    let is_awaited = last.needs_snapshot || unit.share.is_some();
+    (is_awaited && operation.sandbox.is_some()).then_some(last.at)
 }
 
 /// Takes that snapshot before the first start after the change. This node holds the files.
 pub(super) async fn take_before_changed_package(
     context: &PlacementContext,
-    server: &ServerName,
+    server: &PlacementUnit,
 ) -> Result<(), PlacementError> {
     let pending = || {
         let at = awaited_change(context, server)?;
         let needs = context.needs(server)?;
-        let is_started = needs.files.as_ref()?.started_change == Some(at);
+        let started = needs.files.as_ref()?.started_change;
+        // A failed upgrade brings back the record of an earlier one.
+        let is_started = started == Some(at) || (needs.is_share() && started > Some(at));
         (needs.is_carried() && !is_started).then_some((at, needs))
     };
     if pending().is_none() {
@@ -176,8 +192,7 @@ async fn copy(context: &PlacementContext, homes: PathBuf, snapshot: PathBuf) -> 
 /// Deletes the snapshots in this folder whose time is over. Blocks.
 pub(super) fn delete_expired(all: &Path) -> io::Result<()> {
     for snapshot in entries(all)? {
-        let taken_at_ms = snapshot.extension().and_then(|time| time.to_str()?.parse().ok());
-        if taken_at_ms.is_some_and(|ms| Timestamp::from_unix_ms(ms).plus(RETENTION) < clock::now()) {
+        if time_of(&snapshot).is_some_and(|taken_at| taken_at.plus(RETENTION) < clock::now()) {
             remove_foreign_folder(&snapshot)?;
         }
     }

@@ -6,7 +6,7 @@ use std::io::{self, BufWriter, Read, Write};
 use std::path::Path;
 
 use troupe_blobs::{BlobError, BlobOwner, BlobPins, BlobService};
-use troupe_protocol::server::ServerName;
+use troupe_protocol::cluster::PlacementUnit;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::try_blocking;
 use troupe_store::BlobId;
@@ -28,7 +28,7 @@ impl CopyStore<'_> {
     /// Makes a copy of versions that are on this node.
     pub(super) async fn store_copy(
         self,
-        name: &ServerName,
+        name: &PlacementUnit,
         index: &CopyIndex,
         taken_at: Timestamp,
     ) -> Result<HomeCopy, PlacementError> {
@@ -54,14 +54,14 @@ impl CopyStore<'_> {
     }
 
     /// Gets a copy to this node.
-    pub async fn fetch(self, server: &ServerName, copy: &HomeCopy) -> Result<(), PlacementError> {
+    pub async fn fetch(self, server: &PlacementUnit, copy: &HomeCopy) -> Result<(), PlacementError> {
         self.fetch_pinned(server, copy).await.map(drop)
     }
 
     /// The same. Its chunks stay as long as the result.
     pub(super) async fn fetch_pinned(
         self,
-        server: &ServerName,
+        server: &PlacementUnit,
         copy: &HomeCopy,
     ) -> Result<BlobPins, PlacementError> {
         if copy.layout == CopyLayout::Archive {

@@ -8,8 +8,8 @@ use std::path::Path;
 
 use futures::StreamExt;
 use tokio::io::{AsyncReadExt, AsyncSeekExt, AsyncWriteExt};
+use troupe_protocol::cluster::PlacementUnit;
 use troupe_protocol::id::NodeId;
-use troupe_protocol::server::ServerName;
 use troupe_runtime::try_blocking;
 use troupe_store::BlobId;
 
@@ -32,7 +32,7 @@ impl WholeArchives<'_> {
     /// A piece of an archive on this node.
     pub async fn read_piece(
         self,
-        server: &ServerName,
+        server: &PlacementUnit,
         id: &BlobId,
         offset: u64,
     ) -> Result<Vec<u8>, PlacementError> {
@@ -46,7 +46,7 @@ impl WholeArchives<'_> {
     /// Gets an archive from any node that has it.
     pub(super) async fn fetch_archive(
         self,
-        server: &ServerName,
+        server: &PlacementUnit,
         copy: &HomeCopy,
     ) -> Result<(), PlacementError> {
         let to = self.context.folders(server)?.archive(&copy.id);
@@ -57,7 +57,7 @@ impl WholeArchives<'_> {
         self.context.blobs.reserve().check_space(copy.bytes)?;
         let membership = self.context.cluster.membership();
         let mut error = PlacementError::FilesAway {
-            server: server.clone(),
+            server: server.server.clone(),
             node: self.context.names_of(&copy.nodes),
         };
         for node in copy.nodes.iter().copied() {
@@ -74,7 +74,7 @@ impl WholeArchives<'_> {
     async fn fetch_from(
         self,
         node: NodeId,
-        server: &ServerName,
+        server: &PlacementUnit,
         copy: &HomeCopy,
         to: &Path,
     ) -> Result<(), PlacementError> {

@@ -7,8 +7,9 @@
 //!
 //! # Layout
 //! - here: the first placement, the second node, and how nodes are chosen
-//! - `single`: a server with state, which has one process; `stateless`: replicas, and their balance
+//! - `single`: a server with state, which has one process; `stateless`: replicas, and their balance; `share`: people, and theirs
 
+mod share;
 mod single;
 mod stateless;
 #[cfg(test)]
@@ -23,6 +24,7 @@ use troupe_protocol::time::Timestamp;
 
 use crate::memory::MemoryPressure;
 use crate::needs::ServerRequirements;
+pub(crate) use share::PeopleLoads;
 
 /// How long no planned move goes to a node at which one has failed.
 pub(crate) const FAILURE_COUNTS_MS: i64 = 10 * 60 * 1_000;
@@ -33,6 +35,7 @@ pub(crate) const FAILURE_COUNTS_MS: i64 = 10 * 60 * 1_000;
 pub(crate) struct NodeReport {
     pub cannot_run: Option<String>,
     pub is_started: bool,
+    /// For a share: whether none of its people has a process, and all their files are known to be in their homes.
     pub is_idle: bool,
     pub has_home_folder: bool,
     /// Of the whole node.
@@ -45,16 +48,24 @@ pub(crate) struct NodeLoads(BTreeMap<NodeId, usize>);
 
 impl NodeLoads {
     pub fn add(&mut self, placement: &Placement) {
-        for node in future_nodes(placement) {
-            *self.0.entry(node).or_default() += 1;
-        }
+        self.add_weight(placement, 1);
     }
 
     pub fn remove(&mut self, placement: &Placement) {
+        self.remove_weight(placement, 1);
+    }
+
+    fn add_weight(&mut self, placement: &Placement, weight: usize) {
+        for node in future_nodes(placement) {
+            *self.0.entry(node).or_default() += weight;
+        }
+    }
+
+    fn remove_weight(&mut self, placement: &Placement, weight: usize) {
         for node in future_nodes(placement) {
             self.0
                 .entry(node)
-                .and_modify(|load| *load = load.saturating_sub(1));
+                .and_modify(|load| *load = load.saturating_sub(weight));
         }
     }
 
@@ -93,7 +104,7 @@ pub(crate) fn give_up(placement: &mut Placement, reason: String, now: Timestamp)
     }
 }
 
-/// What is known for the plan of one server.
+/// What is known for the plan of one unit.
 pub(crate) struct PlanInput<'a> {
     pub needs: &'a ServerRequirements,
     pub membership: &'a Membership,
@@ -101,6 +112,8 @@ pub(crate) struct PlanInput<'a> {
     pub reports: &'a BTreeMap<NodeId, NodeReport>,
     /// Without this server.
     pub loads: &'a NodeLoads,
+    /// Without this share.
+    pub people: &'a PeopleLoads,
     /// The nodes that have been up for long enough that their servers return.
     pub long_up: &'a BTreeSet<NodeId>,
     pub now: Timestamp,
@@ -127,6 +140,8 @@ impl PlanInput<'_> {
         placement.stays = None;
         if self.needs.is_stateless {
             self.place_replicas(&mut placement);
+        } else if self.needs.is_share() {
+            self.place_share(&mut placement);
         } else {
             self.place_single(&mut placement);
         }
@@ -146,7 +161,9 @@ impl PlanInput<'_> {
     fn first_node(&self) -> Option<(NodeId, &'static str)> {
         let needs = self.needs;
         let membership = self.membership;
-        if let Some(node) = needs.bound_to() {
+        if let Some(node) = needs.bound_to()
+            && !needs.uses_common_files
+        {
             return Some((node, "its files are there"));
         }
         if let Some(files) = needs.files.as_ref()
@@ -156,6 +173,9 @@ impl PlanInput<'_> {
             if cannot_leave || membership.members.contains_key(&files.holder) {
                 return Some((files.holder, "its files are there"));
             }
+        }
+        if needs.is_share() {
+            return self.first_node_of_share();
         }
         let members: Vec<NodeId> = membership.members.keys().copied().collect();
         let hashed = Address::new(EntityKind::Upstream, needs.folder.as_str()).owner_among(&members)?;
@@ -242,7 +262,7 @@ impl PlanInput<'_> {
 
     /// The node for the copy and the packages. One that is as good as any other stays.
     fn second(&self, placement: &Placement) -> Option<NodeId> {
-        if !self.needs.is_sandboxed || placement.spreads_people {
+        if !(self.needs.is_sandboxed || self.needs.is_share()) || placement.spreads_people {
             return None;
         }
         let others = self.membership.eligible().map(|member| member.id);
@@ -257,7 +277,7 @@ impl PlanInput<'_> {
                 *node != placement.home,
                 !is_current,
                 // So that the servers of a failed node spread over the others.
-                Address::new(EntityKind::Upstream, self.needs.name.as_str()).turn_of(*node, self.membership),
+                Address::new(EntityKind::Upstream, self.needs.name.key()).turn_of(*node, self.membership),
             )
         });
         best.or(placement
@@ -274,7 +294,7 @@ impl PlanInput<'_> {
                 self.is_short_of_memory(*node),
                 self.shares_zone(*node, replicas),
                 self.memory_of(*node),
-                self.loads.of(*node),
+                self.load_of(*node),
             )
         })
     }

@@ -1,9 +1,10 @@
 use troupe_protocol::cluster::{Generation, Member, NodeLabels, Role};
-use troupe_protocol::server::ServerName;
 use troupe_store::BlobId;
 
 use super::*;
 use crate::record::{CopyProblem, FilesRecord, HomeCopy};
+
+mod shares;
 
 fn id(number: u8) -> NodeId {
     format!("{number:026}").parse().unwrap()
@@ -15,6 +16,7 @@ struct World {
     membership: Membership,
     reports: BTreeMap<NodeId, NodeReport>,
     loads: NodeLoads,
+    people: PeopleLoads,
     long_up: BTreeSet<NodeId>,
     placement: Option<Placement>,
 }
@@ -22,7 +24,7 @@ struct World {
 impl World {
     fn new(nodes: u8) -> Self {
         let needs = ServerRequirements {
-            name: ServerName::new("notes").unwrap(),
+            name: "notes".parse().unwrap(),
             folder: "notes".to_owned(),
             former_names: Vec::new(),
             registered_at: Timestamp::from_unix_ms(0),
@@ -38,12 +40,16 @@ impl World {
             files: None,
             written_on: None,
             data_path: Default::default(),
+            awaits_division: false,
+            uses_common_files: false,
+            first_node: None,
         };
         let mut world = Self {
             needs,
             membership: Membership::default(),
             reports: BTreeMap::new(),
             loads: NodeLoads::default(),
+            people: PeopleLoads::default(),
             long_up: BTreeSet::new(),
             placement: None,
         };
@@ -89,6 +95,7 @@ impl World {
             membership: &self.membership,
             reports: &self.reports,
             loads: &self.loads,
+            people: &self.people,
             long_up: &self.long_up,
             now: Timestamp::from_unix_ms(1),
         };

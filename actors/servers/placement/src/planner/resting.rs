@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::Instant;
+use troupe_protocol::cluster::PlacementUnit;
 use troupe_protocol::cluster::{Membership, Placement};
-use troupe_protocol::server::ServerName;
 
 use crate::needs::ServerRequirements;
 
@@ -16,7 +16,7 @@ const ALL_ASKED_INTERVAL: Duration = Duration::from_secs(30);
 pub(super) struct RestingServers {
     all_asked_at: Instant,
     membership: Arc<Membership>,
-    servers: BTreeMap<ServerName, RestingServer>,
+    servers: BTreeMap<PlacementUnit, RestingServer>,
 }
 
 struct RestingServer {

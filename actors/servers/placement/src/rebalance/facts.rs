@@ -3,10 +3,12 @@
 use std::collections::HashMap;
 use std::io::Write;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use troupe_protocol::server::ServerName;
+use troupe_protocol::cluster::PlacementUnit;
+use troupe_protocol::server::ServerEntry;
 use troupe_runtime::blocking;
 
 use super::plan::MoveObstacle;
@@ -45,26 +47,25 @@ impl LocalFacts {
 /// The facts of each server, in their order.
 pub(crate) async fn of_servers(
     context: &PlacementContext,
-    servers: &[ServerName],
+    servers: &[PlacementUnit],
 ) -> Result<Vec<LocalFacts>, PlacementError> {
     let view = context.registry.view();
     let mut entries = Vec::new();
     for name in servers {
-        let entry = view
-            .get(name.as_str())
-            .ok_or_else(|| PlacementError::NotPlaced(name.clone()))?;
+        let entry = view.get(name.server.as_str());
+        let entry = entry.ok_or_else(|| PlacementError::NotPlaced(name.server.clone()))?;
         let is_watched = context
-            .needs_of(&entry)
+            .needs(name)
             .is_some_and(|needs| context.watches_writes(&needs));
-        entries.push((entry, is_watched));
+        entries.push((name.clone(), entry, is_watched));
     }
     let registry = context.registry.clone();
     let upstreams = context.upstreams.clone();
     let look = move || {
         let mut is_counted: HashMap<PathBuf, bool> = HashMap::new();
         let mut facts = Vec::new();
-        for (entry, is_watched) in entries {
-            let files = registry.command_files(&entry);
+        for (name, entry, is_watched) in entries {
+            let mut files = registry.command_files(&entry);
             let mut folders = files.usual_folders.into_iter();
             let counts = |folder: PathBuf| {
                 *is_counted
@@ -73,18 +74,41 @@ pub(crate) async fn of_servers(
             };
             let local = upstreams.local_servers();
             facts.push(LocalFacts {
-                path_named_by: files.named_by,
+                // A share either follows the first process, or has places of its own.
+                path_named_by: files.named_by.take_if(|_| name.share.is_none()),
                 is_in_container: is_watched && files.runs_container,
                 has_uncounted_writes: is_watched && !folders.all(counts),
                 has_slow_call: local
-                    .oldest_call_here(&entry.name)
+                    .oldest_call_here(&name)
                     .is_some_and(|age| age >= SLOW_CALL_FROM),
-                is_used: local.is_used_here(&entry.name),
+                is_used: local.is_used_here(&name),
             });
         }
         facts
     };
     Ok(blocking(look).await?)
+}
+
+/// Whether this node has shares of a server whose writes it would have to see, and cannot.
+pub(crate) fn hides_writes_of_shares(
+    context: &PlacementContext,
+    entry: &Arc<ServerEntry>,
+) -> impl Future<Output = bool> + use<> {
+    let membership = context.cluster.membership();
+    let mut own = membership
+        .placements_of(entry.name.as_str())
+        .filter(|(_, placement)| placement.runs_on(context.own));
+    let is_watched = own.any(|(share, _)| {
+        let needs = share.and_then(|share| context.needs(&PlacementUnit::new(&entry.name, Some(share))));
+        needs.is_some_and(|needs| context.watches_writes(&needs))
+    });
+    let registry = context.registry.clone();
+    let entry = Arc::clone(entry);
+    let look = move || {
+        let files = registry.command_files(&entry);
+        files.runs_container || !files.usual_folders.iter().all(|folder| counts_writes_in(folder))
+    };
+    async move { is_watched && blocking(look).await.unwrap_or(true) }
 }
 
 /// Tries whether a write in this folder raises the counter by which Troupe sees the writes of servers. Blocks.

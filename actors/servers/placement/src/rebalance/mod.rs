@@ -5,9 +5,11 @@
 //!
 //! # Layout
 //! - here: gathers the facts, and the note on a lopsided cluster; `facts`: what a server's own node knows; `plan`: the moves, pure
+//! - `shares`: the moves of people
 
 pub(crate) mod facts;
 mod plan;
+mod shares;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,9 +17,9 @@ use std::time::Duration;
 use futures::future::try_join_all;
 use tokio::time::Instant;
 use troupe_protocol::api::{Remedy, Severity, Warning, WarningCode, WarningScope};
+use troupe_protocol::cluster::PlacementUnit;
 use troupe_protocol::cluster::{MemberState, Membership, NodeServerCount, Placement, StayingServer};
 use troupe_protocol::id::NodeId;
-use troupe_protocol::server::ServerName;
 use troupe_protocol::text::counted;
 use troupe_runtime::{Deadline, clock};
 
@@ -49,13 +51,15 @@ pub struct RebalancePlan {
 pub(crate) async fn plan(
     context: &PlacementContext,
     includes_used: bool,
-    failed: &[ServerName],
+    failed: &[PlacementUnit],
 ) -> Result<RebalancePlan, PlacementError> {
     let patience = Deadline::within(context.cluster.with_stall(REPORTS_TIMEOUT));
     context.registry.linearized_view(patience).await?;
-    let mut balance = loop {
-        match gather(context, &context.cluster.membership()).await {
-            Ok(balance) => break balance,
+    let (mut balance, shares) = loop {
+        let membership = context.cluster.membership();
+        let shares = shares::plan(context, &membership, includes_used, failed);
+        match tokio::try_join!(gather(context, &membership), shares) {
+            Ok(gathered) => break gathered,
             Err(error) if patience.is_over() => return Err(error),
             Err(_) => tokio::time::sleep(ASK_AGAIN_AFTER).await,
         }
@@ -65,11 +69,13 @@ pub(crate) async fn plan(
             candidate.obstacle.get_or_insert(MoveObstacle::EarlierMove);
         }
     }
-    let moves = std::iter::from_fn(|| balance.next_move(includes_used)).collect();
-    let mut staying = Vec::new();
+    let moves = std::iter::from_fn(|| balance.next_move(includes_used))
+        .chain(shares.moves)
+        .collect();
+    let mut staying = shares.staying;
     for (candidate, obstacle) in balance.staying(includes_used) {
         staying.push(StayingServer {
-            server: candidate.server.clone(),
+            server: candidate.server.server.clone(),
             node: context.cluster.name_of(candidate.node),
             cause: obstacle.cause(),
             reason: obstacle.to_string(),
@@ -104,7 +110,7 @@ async fn gather(
     let mut loads = NodeLoads::default();
     let mut servers = Vec::new();
     for needs in registry.enabled().filter_map(|entry| context.needs_of(entry)) {
-        let placement = membership.placements.get(needs.name.as_str());
+        let placement = membership.placements.get(&needs.name.key());
         if let Some(placement) = placement.filter(|placement| placement.registered_at == needs.registered_at)
         {
             loads.add(placement);
@@ -167,6 +173,27 @@ fn recorded_obstacle(needs: &ServerRequirements, placement: &Placement) -> Optio
     }
 }
 
+/// For each unit, the reports of all nodes that are up.
+async fn reports_of_all(
+    context: &PlacementContext,
+    membership: &Membership,
+    units: &[ServerRequirements],
+) -> Result<Vec<BTreeMap<NodeId, NodeReport>>, PlacementError> {
+    let questions = membership.eligible().map(|member| async move {
+        let reports = context.peers().reports_of(member.id, units).await.ok();
+        let reports: Option<Vec<NodeReport>> = reports.and_then(|reports| reports.into_iter().collect());
+        let reports = reports.ok_or_else(|| PlacementError::NoReport(member.name.to_string()))?;
+        Ok::<_, PlacementError>((member.id, reports))
+    });
+    let mut by_unit = vec![BTreeMap::new(); units.len()];
+    for (node, reports) in try_join_all(questions).await? {
+        for (of_unit, report) in by_unit.iter_mut().zip(reports) {
+            of_unit.insert(node, report);
+        }
+    }
+    Ok(by_unit)
+}
+
 /// Adds which nodes can run each server. `servers` and `candidates` have the same order.
 async fn add_reports(
     context: &PlacementContext,
@@ -174,21 +201,16 @@ async fn add_reports(
     servers: &[ServerRequirements],
     candidates: &mut [MoveCandidate],
 ) -> Result<(), PlacementError> {
-    let questions = membership.eligible().map(|member| async move {
-        let reports = context.peers().reports_of(member.id, servers).await.ok();
-        let reports: Option<Vec<NodeReport>> = reports.and_then(|reports| reports.into_iter().collect());
-        let reports = reports.ok_or_else(|| PlacementError::NoReport(member.name.to_string()))?;
-        Ok::<_, PlacementError>((member, reports))
-    });
-    for (member, reports) in try_join_all(questions).await? {
-        for ((needs, candidate), report) in servers.iter().zip(&mut *candidates).zip(reports) {
-            if member.id == candidate.node {
+    let reports = reports_of_all(context, membership, servers).await?;
+    for ((needs, candidate), reports) in servers.iter().zip(candidates).zip(reports) {
+        for (node, report) in reports {
+            if node == candidate.node {
                 candidate.is_started = report.is_started;
             } else if report.cannot_run.is_none()
                 && report.memory < MemoryPressure::Short
-                && needs.allows(member, membership)
+                && needs.allows(&membership.members[&node], membership)
             {
-                candidate.targets.insert(member.id);
+                candidate.targets.insert(node);
             }
         }
     }
@@ -204,7 +226,7 @@ async fn add_local_facts(
         by_node.entry(candidate.node).or_default().push(candidate);
     }
     let questions = by_node.into_iter().map(|(node, candidates)| async move {
-        let servers: Vec<ServerName> = candidates
+        let servers: Vec<PlacementUnit> = candidates
             .iter()
             .map(|candidate| candidate.server.clone())
             .collect();

@@ -6,9 +6,9 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use troupe_protocol::cluster::PlacementUnit;
 use troupe_protocol::cluster::StayCause;
 use troupe_protocol::id::NodeId;
-use troupe_protocol::server::ServerName;
 
 /// What keeps a server on its node.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -52,7 +52,7 @@ impl MoveObstacle {
 /// A server on a node that has too many.
 #[derive(Debug, Clone)]
 pub(crate) struct MoveCandidate {
-    pub server: ServerName,
+    pub server: PlacementUnit,
     pub node: NodeId,
     pub home: NodeId,
     /// The node with its packages and a copy of its files.
@@ -68,7 +68,7 @@ pub(crate) struct MoveCandidate {
 /// A move that a rebalance has planned.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BalancingMove {
-    pub server: ServerName,
+    pub unit: PlacementUnit,
     pub from: NodeId,
     pub to: NodeId,
     /// A server that does not run need not start at its target either.
@@ -139,7 +139,7 @@ impl ServerBalance {
         *self.counts.entry(moved.node).or_default() -= 1;
         *self.counts.entry(to).or_default() += 1;
         Some(BalancingMove {
-            server: moved.server,
+            unit: moved.server,
             from: moved.node,
             to,
             is_started: moved.is_started,
@@ -181,7 +181,7 @@ mod tests {
             balance.counts.insert(id(node), *count);
             for number in 0..*count {
                 balance.candidates.push(MoveCandidate {
-                    server: ServerName::new(&format!("s{node}-{number}")).unwrap(),
+                    server: format!("s{node}-{number}").parse().unwrap(),
                     node: id(node),
                     home: id(node),
                     second: None,
@@ -222,7 +222,7 @@ mod tests {
         for candidate in &mut balance.candidates[..5] {
             candidate.is_used = true;
         }
-        assert_eq!(moves(&mut balance.clone(), true)[0].server.as_str(), "s0-5");
+        assert_eq!(moves(&mut balance.clone(), true)[0].unit.key(), "s0-5");
         assert_eq!(moves(&mut balance, false).len(), 1);
         let staying = balance.staying(false);
         assert!(
@@ -240,7 +240,7 @@ mod tests {
         balance.candidates[0].obstacle = Some(MoveObstacle::InContainer);
         assert_eq!(moves(&mut balance, true).len(), 2);
         let staying = balance.staying(true);
-        assert_eq!((staying.len(), staying[0].0.server.as_str()), (1, "s0-0"));
+        assert_eq!((staying.len(), staying[0].0.server.server.as_str()), (1, "s0-0"));
     }
 
     #[test]

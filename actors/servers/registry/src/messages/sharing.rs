@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use troupe_outbound::PersonalProcess;
+use troupe_outbound::sources::PeopleInShares;
 use troupe_protocol::server::{Operation, ServerJson, ServerName};
 
 use super::{RegistryContext, RegistryHandle};
@@ -53,11 +54,23 @@ impl RegistryHandle {
         if !operation.has_personal_default || operation.stateless {
             None
         } else if operation.separates_callers() {
-            Some(by_default().unwrap_or_default())
+            (!operation.as_is).then(|| by_default().unwrap_or_default())
         } else if operation.leaves_sharing_open() {
             by_default()
         } else {
             None
+        }
+    }
+
+    /// Whose processes of a command are placed in shares: those that have a personal home.
+    pub fn people_in_shares(&self, name: &ServerName) -> PeopleInShares {
+        let view = self.load();
+        match view.entry(name.as_str()).map(|entry| &entry.operation) {
+            Some(operation) if operation.has_shares() && operation.sandbox.is_some() => {
+                PeopleInShares::Everybody
+            }
+            _ if self.personal_process(name).is_some() => PeopleInShares::FurtherPeople,
+            _ => PeopleInShares::Nobody,
         }
     }
 

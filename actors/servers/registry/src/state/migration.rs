@@ -15,7 +15,7 @@ use crate::record::ServerRecord;
 pub struct UseSoFar {
     /// Whether a person has a session that all of this person's clients continue.
     pub has_sessions_of_people: bool,
-    /// Whether the shared process may have kept files for others than the node's administrator.
+    /// Whether the command's processes may have kept files for others than the node's administrator.
     pub may_have_files_of_people: bool,
 }
 
@@ -39,9 +39,13 @@ pub(crate) fn migrate(stored: &ServerRecord, use_so_far: UseSoFar, now: Timestam
             request_restart(operation, now);
         }
     }
-    operation.has_personal_default = operation.is_process() && !operation.separates_callers();
-    if operation.leaves_sharing_open() && use_so_far.may_have_files_of_people {
-        operation.sharing_chosen = Some(true);
+    operation.has_personal_default = operation.is_process();
+    if use_so_far.may_have_files_of_people {
+        if operation.separates_callers() {
+            operation.as_is = true;
+        } else {
+            operation.sharing_chosen = Some(true);
+        }
     }
     updated(record, now)
 }
@@ -149,6 +153,26 @@ mod tests {
             assert_eq!(operation.leaves_sharing_open(), !may_have_files_of_people);
             withhold_personal_default(&mut change);
             assert!(change.puts[0].operation.awaits_personal_default());
+        }
+    }
+
+    #[test]
+    fn a_command_that_separates_its_callers_runs_as_it_is_only_for_their_files() {
+        let command = json!({ "type": "stdio", "command": "shop" });
+        let stored =
+            json!({ "sharing": "per_principal", "sharing_chosen": true, "has_agent_defaults": true });
+        for may_have_files_of_people in [false, true] {
+            let use_so_far = UseSoFar {
+                may_have_files_of_people,
+                ..UseSoFar::default()
+            };
+            let change = migrate(
+                &record(&command, stored.clone()),
+                use_so_far,
+                Timestamp::from_unix_ms(NOW_MS),
+            );
+            assert!(change.puts[0].operation.has_personal_default);
+            assert_eq!(change.puts[0].operation.as_is, may_have_files_of_people);
         }
     }
 }

@@ -78,7 +78,13 @@ pub async fn move_server(client: &Client, args: MoveArgs, output: Output) -> Res
     let path = ["servers", name.as_str(), "move"];
     let moved = client.post_within(&path, &request, MOVE_TIMEOUT).await?;
     output.show(moved, |placement: ServerPlacement| {
-        format!("{name} is on {}", escaped(&placement.nodes.join(", ")))
+        let people = describe_people(&placement).map(|text| format!("; its people: {text}"));
+        escaped(&format!(
+            "{name} is on {}{}",
+            placement.nodes.join(", "),
+            people.unwrap_or_default()
+        ))
+        .to_string()
     })?;
     Ok(ExitCode::SUCCESS)
 }
@@ -181,6 +187,7 @@ pub fn lines(operation: &Operation, placement: Option<&ServerPlacement>) -> Vec<
             Some(files) => lines.push(("  bound by", files.clone())),
             None => lines.extend(placement.on_failure.clone().map(|text| ("  failover", text))),
         }
+        lines.extend(describe_people(placement).map(|text| ("people", text)));
     }
     lines.extend(operation.on.clone().map(|on| ("only on", on)));
     lines.extend(operation.stateless.then(|| ("stateless", "yes".to_owned())));
@@ -189,6 +196,14 @@ pub fn lines(operation: &Operation, placement: Option<&ServerPlacement>) -> Vec<
         lines.push(("generation", <&str>::from(chosen).to_owned()));
     }
     lines
+}
+
+fn describe_people(placement: &ServerPlacement) -> Option<String> {
+    let nodes = placement
+        .people
+        .iter()
+        .map(|(node, count)| format!("{count} on {node}"));
+    (!placement.people.is_empty()).then(|| Vec::from_iter(nodes).join(", "))
 }
 
 fn describe_second(placement: &ServerPlacement) -> Option<String> {

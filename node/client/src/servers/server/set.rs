@@ -89,6 +89,11 @@ pub struct SetArgs {
     /// state. --process-per-capabilities=false switches back to one process.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", help_heading = headings::SHARING)]
     process_per_capabilities: Option<bool>,
+    /// Run COMMAND as it is for each person who has their own process by --sharing or --accounts: without what its recipe changes
+    /// for further people, and in the node's home folder unless it has a sandbox. With --as-is=false, each person starts with their own,
+    /// empty files.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", help_heading = headings::SHARING)]
+    as_is: Option<bool>,
     /// Generation of MCP in which the server is called, if it has both: auto, legacy (up to 2025-11-25) or modern (2026-07-28). A change
     /// restarts the server.
     #[arg(long, value_name = "GENERATION", value_parser = super::generation, help_heading = headings::SHARING)]
@@ -189,6 +194,7 @@ impl SetArgs {
             calls_max: self.calls_max,
             sharing: self.sharing,
             process_per_capabilities: self.process_per_capabilities,
+            as_is: self.as_is,
             generation: self.generation,
             accounts: self.accounts,
             token_audience: self.token_audience,

@@ -74,6 +74,7 @@ pub fn describe_detail(detail: ServerDetail) -> String {
         "package",
         or_dash(detail.package.as_ref().map(|package| package.summary())),
     );
+    line("as is", if operation.as_is { "yes" } else { "" }.to_owned());
     line("pass headers", operation.pass_headers.join(", "));
     for (label, value) in placement::lines(operation, detail.placement.as_ref()) {
         line(label, value);
@@ -209,7 +210,7 @@ fn describe_sharing(detail: &ServerDetail) -> Option<String> {
     let has_common_home = operation.is_process()
         && operation.separates_callers()
         && operation.sandbox.is_none()
-        && (operation.stateless || !operation.has_personal_default);
+        && (operation.stateless || operation.as_is || !operation.has_personal_default);
     let files = if has_common_home {
         "; all processes have the node's home folder"
     } else {

@@ -16,8 +16,8 @@ pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new().routes(routes!(rebalance))
 }
 
-/// Moves servers with a command, one after another, until the nodes' numbers of servers differ by at most one. Calls in
-/// flight finish first. A server stays if it has files that Troupe cannot carry or see, and without `include_used`, if
+/// Moves servers with a command, one after another, until the nodes' numbers of servers differ by at most one, and then
+/// the shares of each server's people. Calls in flight finish first. A server stays if it has files that Troupe cannot carry or see, and without `include_used`, if
 /// callers have lately used it. A failed move is listed in `failed`, and the others go on. To show progress, repeat the
 /// request with `moves_max` until `planned` is empty.
 #[utoipa::path(
@@ -30,7 +30,8 @@ async fn rebalance(
     OptionalJson(request): OptionalJson<RebalanceRequest>,
 ) -> ApiResult<Json<RebalanceReport>> {
     let named = |planned: &BalancingMove| RebalanceMove {
-        server: planned.server.clone(),
+        server: planned.unit.server.clone(),
+        share: planned.unit.share,
         from: state.cluster.name_of(planned.from),
         to: state.cluster.name_of(planned.to),
     };
@@ -57,8 +58,8 @@ async fn rebalance(
             return Ok(Json(result));
         }
         let next = &plan.moves[0];
-        tried.push(next.server.clone());
-        let audited = state.auditing(&caller, "server.move", next.server.as_str());
+        tried.push(next.unit.clone());
+        let audited = state.auditing(&caller, "server.move", next.unit.server.as_str());
         let moved = state.placement.move_for_balance(next).await;
         audited.ended(&moved);
         match moved {

@@ -37,7 +37,12 @@ pub(super) async fn list_upgrade_steps(State(state): State<ApiState>, _: Caller)
         step(
             "these commands may have kept files for their users, so they get `--sharing shared` instead of a process for each \
              person; add `sharing = \"shared\"` to their tables in setup files",
-            &|entry| state.placement.will_stay_shared(entry),
+            &|entry| state.placement.will_keep_files_in_place(entry) && !entry.operation.separates_callers(),
+        ),
+        step(
+            "the users of these commands may have files in the node's home or beside the package, so the commands get `--as-is`; \
+             add `as_is = true` to their tables in setup files",
+            &|entry| state.placement.will_keep_files_in_place(entry) && entry.operation.separates_callers(),
         ),
         step(
             "all users share one session at these servers, and each will get a separate one; to keep one, run `troupe \

@@ -3,7 +3,7 @@ import { usageOnNode } from "$lib/placement/usage";
 import { statusOf } from "$lib/registry";
 import type { ClusterMap, MapNodeReport, NodeOverview, Overview } from "$lib/types";
 
-/** A server at one place. A server with replicas has a mark on each of their nodes. */
+/** A server at one place. It has a mark on the node of each replica, and on each node with processes of its people. */
 export type Mark = {
   /** Stays the same when the server moves. */
   key: string;
@@ -81,9 +81,11 @@ function marksOf(overview: Overview, map: ClusterMap): Mark[] {
   const usages = new Map(map.nodes.map(({ id, report }) => [id, report?.usage]));
 
   return map.servers.flatMap(({ name, is_process, nodes }) => {
-    const places = nodes.length > 0 ? [...new Set(nodes)] : [null];
-    const personal = sum(map.nodes.map(({ report }) => report?.personal_connections[name] ?? 0));
-    return places.map((node, index) => ({ key: `${name} ${index}`, server: name, node, isProcess: is_process, status: statusAt(name, node), calls: calls.get(name) ?? 0, replicas: places.length, personal, usage: node ? usageOnNode(usages.get(node), name) : "" }));
+    const replicas = new Set(nodes);
+    const withPeople = map.nodes.filter(({ report }) => is_process && report?.personal_connections[name]).map(({ id }) => id);
+    const places = replicas.size > 0 ? [...replicas.union(new Set(withPeople))] : [null];
+    const personalAt = (node: string | null) => sum(map.nodes.filter(({ id }) => !node || id === node).map(({ report }) => report?.personal_connections[name] ?? 0));
+    return places.map((node, index) => ({ key: `${name} ${index}`, server: name, node, isProcess: is_process, status: statusAt(name, node), calls: calls.get(name) ?? 0, replicas: Math.max(replicas.size, 1), personal: personalAt(node), usage: node ? usageOnNode(usages.get(node), name) : "" }));
   });
 }
 

@@ -201,11 +201,14 @@ async fn connect_once(
 /// A person's process starts only after the shared one has, so the difference between them is the likely cause.
 fn sharing_remedy(dependencies: &ConnectionDependencies) -> Option<FailureRemedy> {
     dependencies.options.personal.as_ref()?;
-    let server = dependencies.calls.server();
-    Some(FailureRemedy::advice(format!(
+    Some(FailureRemedy::advice(sharing_advice(dependencies.calls.server())))
+}
+
+pub(in crate::upstream) fn sharing_advice(server: &troupe_protocol::server::ServerName) -> String {
+    format!(
         "Each person has their own process and home folder. If the server cannot run twice, or needs the node's home, an \
          administrator can run `troupe server set {server} --sharing shared`"
-    )))
+    )
 }
 
 async fn connect_in_either_era(

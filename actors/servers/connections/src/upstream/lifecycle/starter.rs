@@ -90,7 +90,8 @@ impl ConnectionStarter {
         identity: &ConnectionIdentity,
         transport: &Transport,
     ) -> Result<(), UpstreamError> {
-        let location = self.connection_pool.cluster.locate(&address_of(name, identity));
+        let address = self.connection_pool.addresses.of(name, identity);
+        let location = self.connection_pool.cluster.locate(&address);
         let is_placed = is_process(transport) || self.connection_pool.is_personal(name);
         if !is_placed || matches!(location, ActorLocation::Here(_)) {
             return Ok(());
@@ -278,6 +279,21 @@ impl ConnectionStarter {
         has_calls
     }
 
+    /// Closes the connections whose homes now belong to another unit. Their running calls finish.
+    fn release_former_units(&self, ctx: &Context<Self>) {
+        for pooled_server in self.connection_pool.dedicated.load().values() {
+            let identity = &pooled_server.connection_key.identity;
+            if self
+                .connection_pool
+                .addresses
+                .unit_of(&pooled_server.name, identity)
+                != pooled_server.processes.unit
+            {
+                self.stop_dedicated(pooled_server, ctx);
+            }
+        }
+    }
+
     /// Updates the actor of a server to its entry.
     async fn follow(&self, name: &ServerName) {
         let servers = &self.connection_pool.servers;
@@ -340,7 +356,11 @@ impl ConnectionStarter {
             // The next call creates the connections that the entry now requires.
             return Err(UpstreamError::Stopped(name.clone()));
         }
-        self.check_owner(name, &pooled_server.connection_key.identity, &transport)?;
+        let identity = &pooled_server.connection_key.identity;
+        // `release_former_units` closes the others.
+        if self.connection_pool.addresses.unit_of(name, identity) == pooled_server.processes.unit {
+            self.check_owner(name, identity, &transport)?;
+        }
         Ok(transport)
     }
 
@@ -554,8 +574,12 @@ impl Actor for ConnectionStarter {
                 // After a change of the sharing, a session may belong to another node.
                 self.release_sessions(ctx);
                 self.follow(&name).await;
+                self.release_former_units(ctx);
             }
-            StarterMessage::ServersChanged => self.follow_all().await,
+            StarterMessage::ServersChanged => {
+                self.follow_all().await;
+                self.release_former_units(ctx);
+            }
             StarterMessage::SecretsChanged(change) => self.follow_secrets(&change, ctx),
             StarterMessage::TakeOver => self.take_over(ctx).await,
             StarterMessage::Settled(reply) => reply.send(()),

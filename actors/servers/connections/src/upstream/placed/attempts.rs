@@ -1,5 +1,6 @@
 //! Repeats requests while a server moves from node to node, and after the loss of its node.
 
+use std::borrow::Cow;
 use std::time::Duration;
 
 use serde_json::value::RawValue;
@@ -12,6 +13,7 @@ use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
 
 use super::server::PlacedServer;
+use crate::upstream::connection_key::ConnectionIdentity;
 use crate::upstream::pool::UpstreamConnectionPool;
 use crate::upstream::pooled_server::PooledServer;
 use crate::upstream::remote::{RemoteCallError, RemoteServer};
@@ -43,8 +45,9 @@ impl RemoteCallError {
 /// Limits how often and how long a request is repeated.
 pub(super) struct RetryAttempts<'a> {
     cluster: &'a ClusterHandle,
-    name: &'a ServerName,
-    /// The revision of the server's placement when the last attempt began.
+    /// The key of the placement that decides on the connection.
+    unit: Cow<'a, str>,
+    /// Its revision when the last attempt began.
     revision: Option<u64>,
     owner_wait: OwnerWait,
     began: Instant,
@@ -56,15 +59,18 @@ impl<'a> RetryAttempts<'a> {
     pub fn new(
         connection_pool: &'a UpstreamConnectionPool,
         name: &'a ServerName,
+        identity: &ConnectionIdentity,
         deadline: Deadline,
     ) -> Self {
         let cluster = &connection_pool.cluster;
+        let unit = match identity {
+            ConnectionIdentity::Everybody => Cow::Borrowed(name.as_str()),
+            _ => Cow::Owned(connection_pool.addresses.unit_of(name, identity).key()),
+        };
         Self {
             cluster,
-            name,
-            revision: cluster
-                .placement_of(name.as_str())
-                .map(|placement| placement.revision),
+            revision: cluster.placement_of(&unit).map(|placement| placement.revision),
+            unit,
             owner_wait: OwnerWait::begin(&connection_pool.cluster, deadline),
             began: Instant::now(),
             losses: 0,
@@ -106,7 +112,7 @@ impl<'a> RetryAttempts<'a> {
 
     /// Whether the server is moving, or its placement has changed during the last attempt.
     fn has_moved(&mut self) -> bool {
-        let Some(placement) = self.cluster.placement_of(self.name.as_str()) else {
+        let Some(placement) = self.cluster.placement_of(&self.unit) else {
             return false;
         };
         let before = self.revision.replace(placement.revision);

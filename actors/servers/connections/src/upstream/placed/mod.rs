@@ -5,7 +5,7 @@
 //! capabilities ([`Profile`](troupe_protocol::mcp::Profile)).
 //!
 //! Each server has an owner, the node that its address `upstream/NAME` belongs to. The connection of one principal or session has
-//! an address of its own, `upstream/NAME/DIGEST`. A process has its owners from the server's placement; each replica of a stateless
+//! an [address](super::addresses) of its own. A process has its owners from the placement of its server or share; each replica of a stateless
 //! server is an owner. Every other node forwards calls to an owner, byte for byte.
 //! Each node has its own connections to other HTTP servers, but calls in a person's [session](super::session) take the same way.
 //!

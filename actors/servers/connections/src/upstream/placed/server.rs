@@ -58,7 +58,8 @@ impl PlacedServer {
         name: &ServerName,
         deadline: Deadline,
     ) -> Result<Self, UpstreamError> {
-        let mut attempts = RetryAttempts::new(connection_pool, name, deadline);
+        let mut attempts =
+            RetryAttempts::new(connection_pool, name, &ConnectionIdentity::Everybody, deadline);
         loop {
             let outcome = match place_of(connection_pool, name, &ConnectionIdentity::Everybody, None) {
                 ServerLocation::Here => {
@@ -91,6 +92,34 @@ impl PlacedServer {
                 Err(trouble) => attempts.after(trouble, true).await?,
             }
         }
+    }
+
+    /// For a caller whose process is in a share, and so must not wait for the node of the first process. `None` if that is this node,
+    /// or is going to answer.
+    pub async fn open_for_share(
+        connection_pool: &OpaqueArc<UpstreamConnectionPool>,
+        name: &ServerName,
+        own_key: impl FnOnce() -> ConnectionKey,
+        deadline: Deadline,
+    ) -> Option<Result<Self, UpstreamError>> {
+        if connection_pool.pooled_server(name).is_some() {
+            return None;
+        }
+        if let Some(info) = connection_pool.info_of(name) {
+            return Some(Ok(Self {
+                connection_pool: connection_pool.clone(),
+                name: name.clone(),
+                connection_key: ConnectionKey::SHARED,
+                info,
+                own_info: None,
+            }));
+        }
+        connection_pool
+            .cluster
+            .placement_of(name.as_str())?
+            .stays
+            .as_ref()?;
+        Some(Self::open_for(connection_pool, name, own_key(), deadline).await)
     }
 
     /// The server over the connection that only these clients use, created if necessary.
@@ -188,7 +217,12 @@ impl PlacedServer {
         envelope: Envelope<'_>,
         options: CallOptions,
     ) -> Result<RawReply, UpstreamError> {
-        let mut attempts = RetryAttempts::new(&self.connection_pool, &self.name, options.deadline);
+        let mut attempts = RetryAttempts::new(
+            &self.connection_pool,
+            &self.name,
+            &self.connection_key.identity,
+            options.deadline,
+        );
         let mut is_to_note = options.principal.is_some() && CALLS.contains(&method);
         loop {
             let replicas = self.replicas(method);
@@ -283,7 +317,12 @@ impl PlacedServer {
         params: Option<&RawValue>,
         deadline: Deadline,
     ) -> Result<(), UpstreamError> {
-        let mut attempts = RetryAttempts::new(&self.connection_pool, &self.name, deadline);
+        let mut attempts = RetryAttempts::new(
+            &self.connection_pool,
+            &self.name,
+            &self.connection_key.identity,
+            deadline,
+        );
         loop {
             let outcome = match self.place() {
                 ServerLocation::Here => match self.pooled_server(deadline).await {
@@ -314,7 +353,12 @@ impl PlacedServer {
         kind: ListKind,
         deadline: Deadline,
     ) -> Result<Arc<Vec<Descriptor>>, UpstreamError> {
-        let mut attempts = RetryAttempts::new(&self.connection_pool, &self.name, deadline);
+        let mut attempts = RetryAttempts::new(
+            &self.connection_pool,
+            &self.name,
+            &self.connection_key.identity,
+            deadline,
+        );
         loop {
             let outcome = match self.place() {
                 ServerLocation::Here => match self.pooled_server(deadline).await {
@@ -414,7 +458,7 @@ pub(in crate::upstream) async fn watch_remotely(
     uris: &BTreeSet<String>,
     deadline: Deadline,
 ) -> Result<RejectedSubscriptions, UpstreamError> {
-    let mut attempts = RetryAttempts::new(connection_pool, name, deadline);
+    let mut attempts = RetryAttempts::new(connection_pool, name, &connection_key.identity, deadline);
     loop {
         match connection_pool
             .remote(name)
@@ -449,7 +493,12 @@ pub(in crate::upstream) async fn run_at_owner(
     options: &CallOptions,
 ) -> Result<Option<RunnerEnd>, UpstreamError> {
     let name = &order.server;
-    let mut attempts = RetryAttempts::new(connection_pool, name, options.deadline);
+    let mut attempts = RetryAttempts::new(
+        connection_pool,
+        name,
+        &order.connection_key.identity,
+        options.deadline,
+    );
     while !runs_here(connection_pool, order) {
         let trouble = match place_of(connection_pool, name, &order.connection_key.identity, None) {
             ServerLocation::Here => RemoteCallError::Moving(moving_away(name)),
@@ -483,7 +532,8 @@ fn place_of(
         })
     };
     let cluster = &connection_pool.cluster;
-    match cluster.locate(&route(cluster, name, identity, replica)) {
+    let address = route(cluster, &connection_pool.addresses, name, identity, replica);
+    match cluster.locate(&address) {
         ActorLocation::Here(_) => ServerLocation::Here,
         ActorLocation::At(node, _) => ServerLocation::At(node),
         ActorLocation::Nowhere(NoOwnerReason::NoLease) => no_owner(
@@ -496,7 +546,7 @@ fn place_of(
         ),
         ActorLocation::Nowhere(NoOwnerReason::NobodyUp) => no_owner(
             Code::PlacedElsewhere,
-            why_away(cluster, name).unwrap_or_else(|| {
+            why_away(cluster, name, &address).unwrap_or_else(|| {
                 "no node is available to run the server; retry when another node is online".into()
             }),
         ),
@@ -510,7 +560,7 @@ async fn info_for(
     connection_key: &ConnectionKey,
     deadline: Deadline,
 ) -> Result<Arc<UpstreamInfo>, UpstreamError> {
-    let mut attempts = RetryAttempts::new(connection_pool, name, deadline);
+    let mut attempts = RetryAttempts::new(connection_pool, name, &connection_key.identity, deadline);
     loop {
         let outcome = match place_of(connection_pool, name, &connection_key.identity, None) {
             ServerLocation::Here => {

@@ -3,6 +3,7 @@
 //! A refusal does not name its call. If the process has also worked for another caller meanwhile, a caller reads only the hosts and
 //! paths in the call's own arguments. Only administrators can infer from a refusal that a file exists.
 
+mod failed_writes;
 mod private_files;
 
 use std::path::PathBuf;
@@ -36,6 +37,7 @@ pub(super) fn with_refusals(
     call: &TransportCall<'_>,
     outcome: Result<RawReply, TransportFailure>,
 ) -> Result<RawReply, TransportFailure> {
+    let outcome = outcome.map(|reply| failed_writes::with_sharing_notice(pooled_server, call, reply));
     let Some(refusals) = connection.refusals() else {
         return outcome;
     };

@@ -4,10 +4,12 @@
 //! before they are answered. After that, one check covers all calls since the last one, so that a busy server pays next to nothing.
 //!
 //! # Layout
-//! - here: when the counters are read; `cause`: whether their rise is state; `bytecode`: the caches that Python has written
+//! - here: when the counters are read; `cause`: whether their rise is state; `bytecode`: the caches that Python has written;
+//!   `home`: the changes of a personal home
 
 mod bytecode;
 mod cause;
+mod home;
 
 use std::fs;
 use std::time::{Duration, SystemTime};

@@ -65,6 +65,17 @@ impl UpstreamsHandle {
     ) -> Result<UpstreamHandle, UpstreamError> {
         let connection_pool = &self.connection_pool;
         if !connection_pool.is_personal(server) {
+            if self.personal_process_of(server, on_behalf_of.owner).is_some() {
+                let own_key = || {
+                    ConnectionKey::of_identity(ConnectionIdentity::Principal(on_behalf_of.owner.identity()))
+                };
+                if let Some(placed) =
+                    boxed(|| PlacedServer::open_for_share(connection_pool, server, own_key, deadline)).await
+                {
+                    let target = CallTarget::Placed(placed?);
+                    return Ok(UpstreamHandle { target });
+                }
+            }
             return self.get(server, deadline).await;
         }
         let identity = on_behalf_of.owner.identity();

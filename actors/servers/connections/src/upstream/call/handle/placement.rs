@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use troupe_outbound::UpstreamError;
 use troupe_processes::server_files::ServerFiles;
+use troupe_protocol::cluster::PlacementUnit;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::mcp::method;
 use troupe_protocol::server::ServerName;
@@ -98,7 +99,7 @@ impl LocalServers<'_> {
         let servers = self.running_commands();
         let mut ages = servers
             .iter()
-            .filter_map(|server| self.oldest_call_here(&server.name));
+            .filter_map(|server| self.oldest_call_here(&server.processes.unit));
         ages.any(|age| age >= age_min)
     }
 
@@ -142,9 +143,14 @@ impl LocalServers<'_> {
         address_of(name, &ConnectionIdentity::Everybody).owner(&pool.cluster.membership())
     }
 
-    /// The processes of a server on this node.
-    pub fn processes(self, name: &ServerName) -> Arc<ServerProcesses> {
-        self.connection_pool.processes.of(name)
+    /// The processes of a unit on this node.
+    pub fn processes(self, unit: &PlacementUnit) -> Arc<ServerProcesses> {
+        self.connection_pool.processes.of(unit)
+    }
+
+    /// Whether a unit has a connection or a process on this node.
+    pub fn is_awake_here(self, unit: &PlacementUnit) -> bool {
+        self.connection_pool.processes.is_awake(unit)
     }
 
     /// Starts a server's shared process on this node, and waits for its handshake.
@@ -184,9 +190,9 @@ impl LocalServers<'_> {
         shared.is_some_and(|shared| shared.is_started())
     }
 
-    /// Whether a server's processes on this node have no calls, and no open MCP session has used them.
-    pub fn is_idle_here(self, name: &ServerName) -> bool {
-        let connections = self.connection_pool.connections_to(name);
+    /// Whether a unit's processes on this node have no calls, and no open MCP session has used them.
+    pub fn is_idle_here(self, unit: &PlacementUnit) -> bool {
+        let connections = self.connection_pool.connections_in(unit);
         if connections.is_empty() {
             return true;
         }
@@ -196,13 +202,13 @@ impl LocalServers<'_> {
             .all(|connection| connection.may_move(&open_sessions))
     }
 
-    /// Whether a server's processes on this node may keep something for a caller: one has called lately, or has called and is
+    /// Whether a unit's processes on this node may keep something for a caller: one has called lately, or has called and is
     /// still connected. Lately is as long as a user's idle process stays.
-    pub fn is_used_here(self, name: &ServerName) -> bool {
+    pub fn is_used_here(self, unit: &PlacementUnit) -> bool {
         let lately = Duration::from_millis(self.connection_pool.settings.connection_idle_ms_max);
         let open_sessions = self.connection_pool.open_sessions();
         self.connection_pool
-            .connections_to(name)
+            .connections_in(unit)
             .iter()
             .any(|connection| {
                 let Some(idle) = connection.activity.since_last_call() else {
@@ -212,9 +218,9 @@ impl LocalServers<'_> {
             })
     }
 
-    /// The age of the oldest call that a server's processes on this node have from a caller.
-    pub fn oldest_call_here(self, name: &ServerName) -> Option<Duration> {
-        let connections = self.connection_pool.connections_to(name);
+    /// The age of the oldest call that a unit's processes on this node have from a caller.
+    pub fn oldest_call_here(self, unit: &PlacementUnit) -> Option<Duration> {
+        let connections = self.connection_pool.connections_in(unit);
         let calls = connections.iter().flat_map(|connection| connection.calls.list());
         let ages_ms = calls
             .filter(|call| call.principal.is_some())
@@ -222,17 +228,17 @@ impl LocalServers<'_> {
         ages_ms.max().map(Duration::from_millis)
     }
 
-    /// The processes of a server that use the private home with this name.
-    pub fn processes_in_home(self, name: &ServerName, home: &str) -> HomeProcesses {
-        let calls = self.processes(name).calls_of(owner_of(home));
-        let mut servers = self.connection_pool.connections_to(name);
+    /// The processes of a unit that use the private home with this name.
+    pub fn processes_in_home(self, unit: &PlacementUnit, home: &str) -> HomeProcesses {
+        let calls = self.processes(unit).calls_of(owner_of(home));
+        let mut servers = self.connection_pool.connections_in(unit);
         servers.retain(|server| Arc::ptr_eq(&server.files.calls_in_home, &calls));
         HomeProcesses { calls, servers }
     }
 
     /// Reports writes to disks during the calls that were not checked before their answer.
-    pub async fn check_writes(self, name: &ServerName) {
-        for connection in self.connection_pool.connections_to(name) {
+    pub async fn check_writes(self, unit: &PlacementUnit) {
+        for connection in self.connection_pool.connections_in(unit) {
             connection.files.check_writes().await;
         }
     }

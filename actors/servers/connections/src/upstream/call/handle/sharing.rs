@@ -50,7 +50,7 @@ impl UpstreamsHandle {
     }
 
     /// What this caller's process gets, if the caller is a further person with an own process.
-    fn personal_process_of(
+    pub(super) fn personal_process_of(
         &self,
         name: &ServerName,
         owner: ConnectionOwner<'_>,

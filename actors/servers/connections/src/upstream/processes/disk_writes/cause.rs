@@ -1,11 +1,11 @@
-//! Tells state from caches and access times. A write is no state only if every byte of it is accounted for.
+//! Tells state that stays on the node from caches, access times and a personal home. Every byte of a write must be accounted for.
 
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use super::{WriteBaseline, WriteCounters, bytecode};
+use super::{WriteBaseline, WriteCounters, bytecode, home};
 use crate::upstream::processes::process_tree::with_descendants;
 use troupe_processes::single_process::SingleProcess;
 use troupe_runtime::blocking;
@@ -18,9 +18,9 @@ const LOOKS_MAX: usize = 20;
 /// Why a process has written to a disk.
 #[derive(Debug)]
 pub(in crate::upstream) enum WriteCause {
-    /// Caches of an interpreter, or access times, up to this moment.
+    /// Caches of an interpreter, access times, or files in a personal home, up to this moment.
     NoState(WriteBaseline),
-    /// It has changed this file, and still has it open.
+    /// It has changed this file.
     File(PathBuf),
     Unknown,
 }
@@ -47,10 +47,13 @@ impl WriteBaseline {
     fn look(&self, output: &SingleProcess) -> (WriteCounters, WriteCause) {
         let tree = with_descendants(self.process);
         let counters = WriteCounters::of(&tree, output);
-        if let Some(file) = tree
+        let home = output.personal_home.lock().clone();
+        let open = tree
             .iter()
-            .find_map(|process| changed_open_file(*process, self.files_after))
-        {
+            .flat_map(|process| changed_open_files(*process, self.files_after));
+        let (open_in_home, mut open_elsewhere): (Vec<_>, Vec<_>) =
+            open.partition(|file| home.as_ref().is_some_and(|home| file.starts_with(home)));
+        if let Some(file) = open_elsewhere.pop() {
             return (counters, WriteCause::File(file));
         }
         let written = WriteCounters {
@@ -69,8 +72,42 @@ impl WriteBaseline {
             until.files_after = newest.written_at;
             return (counters, WriteCause::NoState(until));
         }
-        (counters, WriteCause::Unknown)
+        let cause = home.map_or(WriteCause::Unknown, |home| {
+            until.cause_beside_home(&home, &tree, written, sizes, !open_in_home.is_empty())
+        });
+        (counters, cause)
     }
+
+    /// `sizes` are those of new caches. A file that stays open may be changed in place, any number of times. Blocks.
+    fn cause_beside_home(
+        mut self,
+        home: &Path,
+        tree: &[u32],
+        written: WriteCounters,
+        mut sizes: Vec<u64>,
+        has_open_file: bool,
+    ) -> WriteCause {
+        if let Some(file) = home::changed_beside_programs(tree, home, self.files_after) {
+            return WriteCause::File(file);
+        }
+        let changed = home::changed_in(home, usize::MAX, self.files_after);
+        sizes.extend(changed.iter().map(|file| file.bytes));
+        let is_explained =
+            has_open_file || fits_into(written, &sizes) || changed.iter().any(home::ChangedFile::is_database);
+        match changed.iter().map(|file| file.written_at).max() {
+            Some(newest) if is_explained => {
+                self.files_after = newest;
+                WriteCause::NoState(self)
+            }
+            _ => WriteCause::Unknown,
+        }
+    }
+}
+
+/// Whether files of these sizes can hold all that was written, by either counter.
+fn fits_into(written: WriteCounters, sizes: &[u64]) -> bool {
+    let pages = sizes.iter().map(|bytes| bytes.next_multiple_of(PAGE_BYTES));
+    written.passed_bytes <= sizes.iter().sum::<u64>() || written.disk_bytes <= pages.sum::<u64>()
 }
 
 /// Whether the newest of these files make up all that was written; the older ones may precede the baseline. Either counter proves
@@ -88,9 +125,13 @@ fn are_only_caches(written: WriteCounters, newest_first: &[u64]) -> bool {
 }
 
 /// This also finds a database that is changed through memory, without `write`.
-fn changed_open_file(process: u32, after: SystemTime) -> Option<PathBuf> {
-    let descriptors = fs::read_dir(format!("/proc/{process}/fd")).ok()?;
-    for descriptor in descriptors.flatten() {
+fn changed_open_files(process: u32, after: SystemTime) -> Vec<PathBuf> {
+    let mut changed = Vec::new();
+    for descriptor in fs::read_dir(format!("/proc/{process}/fd"))
+        .into_iter()
+        .flatten()
+        .flatten()
+    {
         // The permissions of the link are the mode in which the file is open.
         let is_writable = descriptor
             .metadata()
@@ -101,10 +142,10 @@ fn changed_open_file(process: u32, after: SystemTime) -> Option<PathBuf> {
         // A pipe, a socket or a deleted file is not at its path.
         let is_changed = |file: fs::Metadata| file.is_file() && file.modified().is_ok_and(|at| at > after);
         if is_writable && !bytecode::is_cache(&path) && path.metadata().is_ok_and(is_changed) {
-            return Some(path);
+            changed.push(path);
         }
     }
-    None
+    changed
 }
 
 #[cfg(test)]
@@ -122,5 +163,7 @@ mod tests {
         assert!(are_only_caches(written(40_960, 5_100), &caches), "with metadata");
         assert!(!are_only_caches(written(20_480, 5_171), &caches));
         assert!(!are_only_caches(written(4_096, 1), &[]));
+        assert!(fits_into(written(4_096, 108), &[100]), "with a pipe");
+        assert!(!fits_into(written(8_192, 105), &[100]));
     }
 }

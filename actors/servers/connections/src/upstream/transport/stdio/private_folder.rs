@@ -4,7 +4,7 @@ use std::io;
 use std::path::PathBuf;
 
 use troupe_outbound::FilePersistence;
-use troupe_processes::server_files::{ServerFiles, TemporaryFolder};
+use troupe_processes::server_files::{ServerFiles, TemporaryFolder, folder_of_share};
 use troupe_store::files::create_private_folder;
 
 use crate::upstream::transport::dependencies::ConnectionDependencies;
@@ -26,8 +26,12 @@ impl PrivateFolder {
                 registered_at.unix_ms(),
                 dependencies.identity.home_owner()
             );
+            let share = dependencies
+                .processes
+                .as_ref()
+                .and_then(|processes| processes.unit.share);
             return Ok(Self {
-                path: files.of(dependencies.calls.server()).join(name),
+                path: folder_of_share(&files.of(dependencies.calls.server()), share).join(name),
                 temporary: None,
             });
         }

@@ -54,6 +54,12 @@ pub(super) async fn spawn(
         surroundings.confinement = Some(confinement);
         return Ok((tree, pipes, surroundings));
     }
+    dependencies
+        .startup
+        .single_process
+        .personal_home
+        .lock()
+        .clone_from(&personal_home);
     let server = dependencies.calls.server();
     let starting = confined::start(
         server,
