@@ -150,7 +150,7 @@ async fn servers_of_0_3_change_with_the_last_node_and_keep_their_files() {
             assert!(placement["bound_by"].is_string(), "{placement}");
             assert_eq!(first_answer(&api, "ledger", "read", &json!({})).await, "of all");
             assert_eq!(operation(&api, "tides").await["sharing_chosen"], false);
-            // The homes are one server's now, and move together.
+            // The homes are with their shares now, whichever node has the first process.
             for _ in 0..2 {
                 for (person, note) in &people {
                     assert_eq!(&first_answer(person, "napper", "read", &json!({})).await, note);
@@ -249,4 +249,47 @@ async fn a_window_continues_its_users_session_at_a_url_of_0_5() {
     assert_eq!(operation(api, "gauge").await["sharing"], "per_principal");
     // No session of this one has data.
     assert_eq!(operation(api, "tides").await["sharing_chosen"], false);
+}
+
+#[tokio::test]
+#[ignore = "needs the released program: make test-upgrade"]
+async fn the_homes_of_people_spread_after_the_upgrade_and_again_after_the_restore_of_an_earlier_backup() {
+    if parts::sandbox().is_none() {
+        return;
+    }
+    let options = ClusterOptions::default().environment("TROUPE_UPSTREAM_MOVE_BACK_AFTER_MS", "0");
+    let mut cluster = options.program(released()).start(3).await;
+    cluster
+        .explained(async |cluster: &mut Cluster| {
+            let api = cluster.nodes[0].api.clone();
+            let new = json!({ "name": "notes", "command": notes::PROGRAM, "sandbox": {}, "sharing": "per_principal" });
+            api.post("/api/v1/servers", &new).await.ok();
+            let mut people = Vec::new();
+            for number in 0..PEOPLE {
+                let name = format!("person-{number}");
+                let key = api.post("/api/v1/keys", &json!({ "name": name, "role": "user" })).await;
+                let person = api.with_key(key.ok()["key"].as_str());
+                first_answer(&person, "notes", "write", &json!({ "text": name })).await;
+                people.push((person, name));
+            }
+            let backup = cluster.nodes[0].scratch().join("old.backup").display().to_string();
+            super::run_released(&cluster.nodes[0], &["backup", &backup]).await;
+
+            for node in 0..3 {
+                replace_program(cluster, node, None).await;
+            }
+            cluster.nodes[0].wait_migrated().await;
+            let is_spread = |placement: &Value| placement["people"].as_object().is_some_and(|nodes| nodes.len() == 3);
+            cluster.wait_placement("notes", "with people on all nodes", is_spread).await;
+            for (person, note) in &people {
+                assert_eq!(&first_answer(person, "notes", "read", &json!({})).await, note);
+                notes::write(person, "notes", "after the backup").await;
+            }
+
+            cluster.nodes[0].cli(&["restore", &backup, "--replace-everything"]).await.ok();
+            for (person, note) in &people {
+                assert_eq!(&first_answer(person, "notes", "read", &json!({})).await, note);
+            }
+        })
+        .await;
 }

@@ -86,8 +86,8 @@ impl PeerResponder<'_> {
             PlacementRequest::Snapshot(share, at) => {
                 json(&share_snapshots::copy_of_snapshot(self.context, &share, at).await?)
             }
-            PlacementRequest::RestoreSnapshot(share, at) => {
-                json(&share_snapshots::restore_here(self.context, &share, at).await?)
+            PlacementRequest::RestoreSnapshot(share, at, kept_as) => {
+                json(&share_snapshots::restore_here(self.context, &share, at, kept_as).await?)
             }
         }
     }

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use troupe_protocol::api::{Remedy, RemedyAction, Warning, WarningCode, WarningScope};
 use troupe_protocol::cluster::{Membership, Placement, PlacementUnit};
 use troupe_protocol::server::{ServerName, ServerPlacement};
+use troupe_protocol::time::Timestamp;
 
 use crate::context::PlacementContext;
 use crate::needs::{LocalFiles, ServerRequirements};
@@ -35,21 +36,29 @@ impl PlacementReporter<'_> {
             .iter()
             .chain([&needs])
             .filter_map(|unit| unit.files.as_ref());
-        let copy = needs.files.as_ref().and_then(|files| files.copy.as_ref());
-        let is_at_second = |nodes: &[_]| placement.second.is_some_and(|second| nodes.contains(&second));
-        let copy = copy.filter(|copy| needs.is_carried() && is_at_second(&copy.nodes));
+        let copies = shares
+            .iter()
+            .chain([&needs])
+            .filter_map(|unit| self.copied_at(unit));
         Some(ServerPlacement {
             nodes: placement.distinct_nodes().into_iter().map(name_of).collect(),
             people,
             reason: placement.reason.clone(),
             home: (!needs.is_stateless).then(|| name_of(placement.home)),
             second: placement.second.map(name_of),
-            copied_at: copy.map(|copy| copy.taken_at),
+            copied_at: copies.max(),
             revertible_to: records.filter_map(|files| files.revertible_to()).min(),
             on_failure: Some(self.on_failure(&needs, &placement)),
             bound_by: needs.binding().map(|files| files.to_string()),
             moving_to: placement.moving.as_ref().map(|moving| name_of(moving.to)),
         })
+    }
+
+    /// The time of a unit's copy, if its second node has it.
+    fn copied_at(self, needs: &ServerRequirements) -> Option<Timestamp> {
+        let copy = needs.files.as_ref()?.copy.as_ref()?;
+        let second = self.context.placement_of(needs)?.second?;
+        (needs.is_carried() && copy.nodes.contains(&second)).then_some(copy.taken_at)
     }
 
     fn on_failure(self, needs: &ServerRequirements, placement: &Placement) -> String {

@@ -54,8 +54,8 @@ pub(crate) enum PlacementRequest {
     Place(PlacementUnit),
     /// A [`HomeCopy`] of the node's earliest snapshot of a share from this time on, if there is one.
     Snapshot(PlacementUnit, Timestamp),
-    /// Has the holder of a share bring back its homes of this time.
-    RestoreSnapshot(PlacementUnit, Timestamp),
+    /// Has the holder of a share bring back its homes of the first time, and keep the replaced ones under the second.
+    RestoreSnapshot(PlacementUnit, Timestamp, Timestamp),
 }
 
 pub(crate) fn json(value: &impl Serialize) -> Result<Bytes, PlacementError> {
@@ -115,9 +115,13 @@ impl PeerRequester<'_> {
         node: NodeId,
         share: &PlacementUnit,
         at: Timestamp,
+        kept_as: Timestamp,
     ) -> Result<(), PlacementError> {
-        self.ask(node, PlacementRequest::RestoreSnapshot(share.clone(), at))
-            .await
+        self.ask(
+            node,
+            PlacementRequest::RestoreSnapshot(share.clone(), at, kept_as),
+        )
+        .await
     }
 
     /// Whoever waits for the placement asks again.

@@ -133,7 +133,7 @@ async fn one_persons_slow_call_leaves_other_homes_alone_and_an_erasure_finds_all
     cluster
         .explained(async |cluster: &mut Cluster| {
             cluster.nodes[0]
-                .add_server_with(SERVER, &PERSONAL, &command)
+                .add_server_with(SERVER, &[&PERSONAL[..], &["--on", "node-0"]].concat(), &command)
                 .await;
             let holder = cluster.node_of(SERVER).await;
             let witness = (holder + 1) % 3;
@@ -143,6 +143,12 @@ async fn one_persons_slow_call_leaves_other_homes_alone_and_an_erasure_finds_all
             let eve = person(&cluster.nodes[witness], "eve").await;
             eve.add("zanzibar-before").await;
             ada.add("ada-before").await;
+            // All three have their homes on the node that is going to fail.
+            ben.read().await;
+            cluster.nodes[0]
+                .cli(&["server", "set", SERVER, "--on", ""])
+                .await
+                .ok();
             wait_at_second_node(cluster, &["zanzibar-before", "ada-before"]).await;
 
             let slow = ada.add_slowly("ada-halved", None).await;

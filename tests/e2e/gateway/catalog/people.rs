@@ -160,6 +160,40 @@ async fn a_chosen_separation_keeps_the_homes_of_people() {
 }
 
 #[tokio::test]
+async fn a_command_that_runs_as_it_is_gives_people_their_own_processes_in_the_nodes_home() {
+    let home = tempfile::tempdir().unwrap();
+    let node = NodeOptions::default().environment("HOME", home.path().to_str().unwrap());
+    let node = node.start().await;
+    node.add_server_with("desk", &["--sharing", "per_principal", "--as-is"], &reaching())
+        .await;
+    let ada = Person::add(&node, "ada").await.api;
+    call(&ada, "write", "~/note").await.unwrap();
+    assert!(home.path().join("note").exists());
+    assert_ne!(process_of(&ada).await, process_of(&node.api).await);
+    assert_has(&printed(&node, "export").await, &["as_is = true"]);
+
+    printed(&node, "server set desk --as-is=false").await;
+    call(&ada, "read", "~/note").await.unwrap_err();
+}
+
+#[tokio::test]
+async fn a_write_that_fails_only_for_a_further_person_names_the_shared_process() {
+    let node = Node::start().await;
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/servers/locking.py");
+    let command = ["python3", script].map(str::to_owned);
+    // The variable does not look like a path, as if the server had its own fixed one.
+    let place = format!("PLACE={}", node.scratch().display().to_string().replace('/', " "));
+    node.add_server_with("desk", &["--env", &place], &command).await;
+    call(&node.api, "write", "note").await.unwrap();
+    let ada = Person::add(&node, "ada").await.api;
+    let failure = call(&ada, "write", "note").await.unwrap_err();
+    assert_has(
+        &failure,
+        &["database is locked", "troupe server set desk --sharing shared"],
+    );
+}
+
+#[tokio::test]
 async fn the_files_of_people_return_with_a_removed_server_and_go_with_an_erasure() {
     let node = Node::start().await;
     node.add_server("desk", &reaching()).await;

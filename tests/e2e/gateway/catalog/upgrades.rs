@@ -2,12 +2,14 @@
 
 use std::fs;
 
+use serde_json::{Value, json};
 use troupe_tests::registries::Registries;
-use troupe_tests::{ClusterOptions, Node};
+use troupe_tests::{Cluster, ClusterOptions, Node};
 
 use super::libraries::{BROKEN, registries, versions};
+use super::people::Person;
 use super::sandbox::without_namespaces;
-use super::{add_versions, assert_has, call, printed, run};
+use super::{add_versions, assert_has, call, outcome, printed, run};
 
 pub(super) const MIGRATES_HOME: &str =
     "old = Path.home() / 'old'\nif old.exists(): old.rename(Path.home() / 'new')\n";
@@ -159,4 +161,50 @@ async fn an_undo_at_any_node_brings_back_the_earlier_files_and_keeps_the_newer_o
 
     printed(node, &format!("server move notes node-{}", 1 - home)).await;
     assert!(has(node, "~/old").await);
+}
+
+#[tokio::test]
+async fn an_undo_brings_back_the_files_of_people_who_have_moved_since() {
+    let Some(registries) = registries().await else {
+        return;
+    };
+    release(&registries, "3.0.0", &[MIGRATES_HOME]).await;
+    let mut options = ClusterOptions::default();
+    for (name, value) in &registries.environment {
+        options = options.environment(name, value);
+    }
+    let cluster = options.start(2).await;
+    install(&cluster.nodes[0], "").await;
+    let home = cluster.node_of("notes").await;
+    let node = &cluster.nodes[home];
+    let call_as = async |person: &Person, tool: &str, file: &str| {
+        let path = format!("/api/v1/servers/notes/tools/{tool}/call");
+        let answer = person
+            .api
+            .post(&path, &json!({ "arguments": { "target": file } }))
+            .await
+            .ok();
+        outcome(&answer["result"]).is_ok()
+    };
+    let mut people = Vec::new();
+    for number in 0..5 {
+        let person = Person::add(node, &format!("person-{number}")).await;
+        assert!(call_as(&person, "write", "~/old").await);
+        people.push(person);
+    }
+    let other = Cluster::name(1 - home);
+    let has_people = |placement: &Value| placement["people"][&other].is_number();
+    cluster
+        .wait_placement("notes", "with people on both nodes", has_people)
+        .await;
+    printed(node, "catalog upgrade notes").await;
+    for person in &people {
+        assert!(call_as(person, "read", "~/new").await);
+    }
+
+    printed(node, &format!("node drain {other}")).await;
+    printed(node, "catalog upgrade notes --undo --restore-files").await;
+    for person in &people {
+        assert!(call_as(person, "read", "~/old").await && !call_as(person, "read", "~/new").await);
+    }
 }

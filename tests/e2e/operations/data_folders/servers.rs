@@ -41,14 +41,19 @@ pub fn assert_migrated(name: &str, shown: &Value, stored: &Value) {
             }
         }
     }
-    if stored["transport"]["type"] == "stdio" && stored["sharing"].is_null() && stored["accounts"].is_null() {
+    if stored["transport"]["type"] == "stdio" {
         expected["has_personal_default"] = true.into();
         // The users of each archive may call all of its commands but `closed`.
         let path = &stored["data_path"];
         let names_data =
             path["named_by"].is_string() && (stored["sandbox"].is_null() || path["binds_in_sandbox"] == true);
-        if name != "closed" && !names_data && stored["stateless"].is_null() {
-            expected["sharing_chosen"] = true.into();
+        let is_separated = !stored["sharing"].is_null() || !stored["accounts"].is_null();
+        if name != "closed" && stored["stateless"].is_null() {
+            if is_separated && stored["sandbox"].is_null() {
+                expected["as_is"] = true.into();
+            } else if !is_separated && !names_data {
+                expected["sharing_chosen"] = true.into();
+            }
         }
     }
     assert_eq!(shown, &expected, "{name}");

@@ -217,6 +217,14 @@ fn beginning(body: &str) -> &str {
     body[..body.floor_char_boundary(BODY_BYTES_MAX)].trim_end_matches(is_in_word)
 }
 
+/// For a failure of a further person's process that the first process does not have.
+pub(super) fn sharing_advice(server: &ServerName) -> String {
+    format!(
+        "Each person has their own process and home folder. If the server cannot run twice, or needs the node's home, an \
+         administrator can run `troupe server set {server} --sharing shared`"
+    )
+}
+
 #[cfg(test)]
 mod tests {
     use troupe_protocol::mcp::method;

@@ -11,7 +11,7 @@ use troupe_runtime::{clock, try_blocking};
 
 use super::capture::read_unused_homes;
 use super::folders::names_in;
-use super::snapshot::{SNAPSHOTS, replace_homes};
+use super::snapshot::{SNAPSHOTS, note_snapshot, replace_homes};
 use crate::context::PlacementContext;
 use crate::error::PlacementError;
 use crate::record::HomeCopy;
@@ -21,6 +21,7 @@ pub(super) async fn restore_shares(
     context: &PlacementContext,
     server: &ServerName,
     at: Timestamp,
+    kept_as: Timestamp,
 ) -> Result<(), PlacementError> {
     let mut restoring = Vec::new();
     for needs in context.shares_of(server) {
@@ -28,7 +29,7 @@ pub(super) async fn restore_shares(
             restoring.push(async move {
                 context
                     .peers()
-                    .restore_snapshot_at(files.holder, &needs.name, at)
+                    .restore_snapshot_at(files.holder, &needs.name, at, kept_as)
                     .await
             });
         }
@@ -36,11 +37,12 @@ pub(super) async fn restore_shares(
     join_all(restoring).await.into_iter().collect()
 }
 
-/// On the holder of the share. The homes that it replaces become a snapshot of now.
+/// On the holder of the share. The homes that it replaces become the snapshot `kept_as`.
 pub(crate) async fn restore_here(
     context: &PlacementContext,
     share: &PlacementUnit,
     at: Timestamp,
+    kept_as: Timestamp,
 ) -> Result<(), PlacementError> {
     let local = context.local(share);
     let _folders = local.folders.write().await;
@@ -59,7 +61,10 @@ pub(crate) async fn restore_here(
             away = Some(node);
         }
     }
-    let has_run_since = needs.files.is_some_and(|files| files.started_change >= Some(at));
+    let has_run_since = needs
+        .files
+        .as_ref()
+        .is_some_and(|files| files.started_change >= Some(at));
     let earliest = snapshots.into_iter().min_by_key(|copy| copy.taken_at);
     if let Some(node) = away
         && has_run_since
@@ -74,10 +79,15 @@ pub(crate) async fn restore_here(
     let folders = context.folders(share)?;
     let unpacked = folders.temporary()?;
     context.acquirer().unpack(share, &copy, unpacked.path()).await?;
-    let kept = folders.beside(SNAPSHOTS, clock::now());
+    let mut kept = folders.beside(SNAPSHOTS, kept_as);
+    // A process has started since the change was saved.
+    if kept.exists() {
+        kept = folders.beside(SNAPSHOTS, clock::now());
+    }
     std::fs::create_dir_all(kept.parent().unwrap_or(&kept))?;
     std::fs::rename(unpacked.path(), &kept)?;
-    replace_homes(context, share, &kept).await
+    replace_homes(context, share, &kept).await?;
+    note_snapshot(context, &needs.key(), kept_as).await
 }
 
 /// A copy of the earliest snapshot from that time on in which this node has homes of the share. Its time is that of the snapshot.

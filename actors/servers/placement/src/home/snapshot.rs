@@ -91,7 +91,7 @@ impl HomeSnapshots {
         }
         copy(&self.shared, self.folder(at), self.folder(kept_as)).await?;
         replace_homes(&self.shared, &self.server, &self.folder(kept_as)).await?;
-        restore_shares(&self.shared, &self.server.server, at).await
+        restore_shares(&self.shared, &self.server.server, at, kept_as).await
     }
 }
 
@@ -157,15 +157,23 @@ pub(super) async fn take_before_changed_package(
             context.announce(server, Severity::Warning, text).await;
         }
     }
-    let key = needs.key();
+    note_snapshot(context, &needs.key(), at).await
+}
+
+/// Records that no later start takes the snapshot of this time.
+pub(super) async fn note_snapshot(
+    context: &PlacementContext,
+    key: &str,
+    at: Timestamp,
+) -> Result<(), PlacementError> {
     retry_on_conflict!({
-        let Some(mut stored) = context.files.get_versioned(&key)? else {
+        let Some(mut stored) = context.files.get_versioned(key)? else {
             return Ok(());
         };
         stored.value.started_change = Some(at);
         let mut batch = RecordBatch::default();
-        context.files.guard_into(&mut batch, &key, Some(stored.version));
-        context.files.put_into(&mut batch, &key, &stored.value)?;
+        context.files.guard_into(&mut batch, key, Some(stored.version));
+        context.files.put_into(&mut batch, key, &stored.value)?;
         context
             .store
             .write_records(batch, Deadline::within(WRITE_TIMEOUT))

@@ -48,8 +48,8 @@ impl PlanInput<'_> {
             return Some((node, "that node had the fewest people of those that can run it"));
         }
         // Its start fails there, and says why.
-        let node = self.needs.first_node.filter(|_| self.have_all_answered())?;
-        Some((node, "no node could run it"))
+        let node = self.needs.first_node?;
+        self.have_all_answered().then_some((node, "no node could run it"))
     }
 
     pub(super) fn place_share(&self, placement: &mut Placement) {
@@ -79,7 +79,11 @@ impl PlanInput<'_> {
         };
         let to = first.nodes[0];
         if to == node || !self.membership.is_alive(to) {
-            placement.stays = first.stays.clone().filter(|_| !self.is_up(node));
+            placement.stays = if self.is_up(node) {
+                None
+            } else {
+                first.stays.clone()
+            };
         } else if self.membership.is_alive(node) {
             if placement.failed.contains_key(&to) {
                 placement.stays = Some(format!("its move to {} has failed", self.name_of(to)));

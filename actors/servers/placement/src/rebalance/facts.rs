@@ -65,7 +65,7 @@ pub(crate) async fn of_servers(
         let mut is_counted: HashMap<PathBuf, bool> = HashMap::new();
         let mut facts = Vec::new();
         for (name, entry, is_watched) in entries {
-            let mut files = registry.command_files(&entry);
+            let files = registry.command_files(&entry);
             let mut folders = files.usual_folders.into_iter();
             let counts = |folder: PathBuf| {
                 *is_counted
@@ -75,7 +75,11 @@ pub(crate) async fn of_servers(
             let local = upstreams.local_servers();
             facts.push(LocalFacts {
                 // A share either follows the first process, or has places of its own.
-                path_named_by: files.named_by.take_if(|_| name.share.is_none()),
+                path_named_by: if name.share.is_some() {
+                    None
+                } else {
+                    files.named_by
+                },
                 is_in_container: is_watched && files.runs_container,
                 has_uncounted_writes: is_watched && !folders.all(counts),
                 has_slow_call: local

@@ -15,6 +15,7 @@ use troupe_runtime::blocking;
 use troupe_runtime::{Deadline, boxed_future};
 
 use super::greeting::{PendingRefusal, greet_http, greet_stdio, initialize_sse};
+use crate::upstream::failure::sharing_advice;
 use crate::upstream::failure::{TransportFailure, start_remedy};
 use crate::upstream::transport::connection::{Connection, TransportLink};
 use crate::upstream::transport::connection_context::ConnectionContext;
@@ -202,13 +203,6 @@ async fn connect_once(
 fn sharing_remedy(dependencies: &ConnectionDependencies) -> Option<FailureRemedy> {
     dependencies.options.personal.as_ref()?;
     Some(FailureRemedy::advice(sharing_advice(dependencies.calls.server())))
-}
-
-pub(in crate::upstream) fn sharing_advice(server: &troupe_protocol::server::ServerName) -> String {
-    format!(
-        "Each person has their own process and home folder. If the server cannot run twice, or needs the node's home, an \
-         administrator can run `troupe server set {server} --sharing shared`"
-    )
 }
 
 async fn connect_in_either_era(

@@ -6,7 +6,7 @@ use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::method;
 
 use super::paths_in;
-use crate::upstream::lifecycle::connect::sharing_advice;
+use crate::upstream::failure::sharing_advice;
 use crate::upstream::pooled_server::PooledServer;
 use crate::upstream::transport::connection::TransportCall;
 

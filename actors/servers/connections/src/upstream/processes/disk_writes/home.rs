@@ -1,7 +1,7 @@
 //! Whether a process has written only to its personal home, which Troupe carries. The system does not tell where a process writes, so
 //! the home must account for the bytes, and the other places in which servers keep files must be unchanged. All of this blocks.
 
-use std::fs::{self, File, Metadata};
+use std::fs::{self, File};
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
@@ -42,7 +42,10 @@ pub(super) fn changed_in(folder: &Path, levels: usize, after: SystemTime) -> Vec
             let Ok(metadata) = entry.metadata() else { continue };
             if metadata.is_dir() && levels > 1 {
                 folders.push((entry.path(), levels - 1));
-            } else if let Some(written_at) = change_time(&metadata).filter(|at| *at > after) {
+            } else if metadata.is_file()
+                && let Ok(written_at) = metadata.modified()
+                && written_at > after
+            {
                 changed.push(ChangedFile {
                     path: entry.path(),
                     bytes: metadata.len(),
@@ -52,10 +55,6 @@ pub(super) fn changed_in(folder: &Path, levels: usize, after: SystemTime) -> Vec
         }
     }
     changed
-}
-
-fn change_time(metadata: &Metadata) -> Option<SystemTime> {
-    metadata.modified().ok().filter(|_| metadata.is_file())
 }
 
 /// A changed file outside the home: beside the script of one of these processes, or in its working directory.
