@@ -177,16 +177,17 @@ impl PlacementContext {
         match name.share {
             Some(share) => entry
                 .operation
-                .has_shares()
+                .has_personal_default
                 .then(|| self.needs_of_share(&entry, &first, share)),
             None => Some(first),
         }
     }
 
-    /// The shares of a server that have a placement or a record. The others are empty.
+    /// The shares of a server that have a placement or a record. The others are empty. A stateless server keeps them for
+    /// the time after, although no process uses them.
     pub fn shares_of(&self, server: &ServerName) -> Vec<ServerRequirements> {
         let entry = self.registry.view().get(server.as_str());
-        let entry = entry.filter(|entry| entry.operation.has_shares());
+        let entry = entry.filter(|entry| entry.operation.has_personal_default);
         let Some((first, entry)) = entry.and_then(|entry| Some((self.needs_of(&entry)?, entry))) else {
             return Vec::new();
         };

@@ -170,7 +170,7 @@ impl ServerMover<'_> {
         Ok(())
     }
 
-    /// A share that was asleep when its move was planned stays if somebody has called since.
+    /// A share that was asleep when its move was planned stays if one of its people has called since.
     async fn check_asleep(self, name: &PlacementUnit, node: NodeId) -> Result<(), PlacementError> {
         let (needs, _) = self.context.placed(name)?;
         // A node that does not answer may have failed, and the planner then ends the move.

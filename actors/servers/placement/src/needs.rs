@@ -122,16 +122,22 @@ impl ServerRequirements {
             entry.operation.transport,
             Some(Transport::Stdio { cwd: Some(_), .. })
         );
+        let has_common_files =
+            self.has_write_path || has_common_path || (has_working_folder && !self.is_sandboxed);
         Self {
             name,
             is_shared: false,
-            uses_common_files: self.has_write_path
-                || has_common_path
-                || (has_working_folder && !self.is_sandboxed),
+            is_stateless: false,
+            replicas: 1,
+            uses_common_files: has_common_files && !self.is_stateless,
             first_node,
             has_write_path: false,
             data_path: DataPath::default(),
-            written_on: files.as_ref().and_then(|files| files.written_on),
+            written_on: if self.is_stateless {
+                None
+            } else {
+                files.as_ref().and_then(|files| files.written_on)
+            },
             files: files.filter(FilesRecord::has_home),
             ..self.clone()
         }

@@ -257,8 +257,7 @@ impl PlacementReporter<'_> {
             let reason =
                 format!("{name} cannot leave {node}, so its calls fail while that node is away: {reason}");
             let remedy = choose_placement(format!(
-                "to keep it there, run `troupe server set {name} --on {node}`; if these files are only caches, or all \
-                 nodes share them, run `troupe server set {name} --stateless`"
+                "to keep it there, run `troupe server set {name} --on {node}`"
             ));
             return Some(
                 Warning::new(

@@ -124,7 +124,7 @@ impl PeerRequester<'_> {
         .await
     }
 
-    /// Whoever waits for the placement asks again.
+    /// Failures are ignored, because a start that waits for the placement asks again.
     pub async fn ask_for_placement(self, share: &PlacementUnit) {
         if let Some(leader) = self.cluster.log().and_then(|log| log.status().leader) {
             let asking = self.ask::<()>(leader, PlacementRequest::Place(share.clone()));

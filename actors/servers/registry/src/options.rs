@@ -69,13 +69,6 @@ pub(crate) fn apply(operation: &mut Operation, patch: &ServerPatch) -> Result<()
     if let Some(is_separate) = patch.process_per_capabilities {
         operation.process_per_capabilities = is_separate;
     }
-    if patch.as_is == Some(true) && !operation.is_process() {
-        return Err(RegistryError::field(
-            "as_is",
-            "can be set only for a server with a command",
-        ));
-    }
-    operation.as_is = operation.is_process() && patch.as_is.unwrap_or(operation.as_is);
     if patch.ca_certificate.is_some() {
         operation.ca_certificate = checked_ca_certificate(patch.ca_certificate.as_deref())?;
     }
@@ -87,5 +80,20 @@ pub(crate) fn apply(operation: &mut Operation, patch: &ServerPatch) -> Result<()
     if let Some(calls_max) = patch.calls_max {
         operation.calls_max = checked_calls_max(Some(calls_max))?;
     }
+    change_as_is(operation, patch.as_is)
+}
+
+fn change_as_is(operation: &mut Operation, wanted: Option<bool>) -> Result<(), RegistryError> {
+    // Such values give the server personal accounts.
+    let has_account_values = operation
+        .transport
+        .iter()
+        .any(|transport| !transport.account_values().is_empty());
+    let is_possible = operation.is_process() && (!operation.leaves_sharing_open() || has_account_values);
+    if wanted == Some(true) && !is_possible {
+        let detail = "can be set only for a command with personal accounts, or with --sharing per_principal or per_session";
+        return Err(RegistryError::field("as_is", detail));
+    }
+    operation.as_is = is_possible && wanted.unwrap_or(operation.as_is);
     Ok(())
 }

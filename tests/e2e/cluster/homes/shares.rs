@@ -89,8 +89,11 @@ async fn wait_copied(cluster: &Cluster, people: &[Person]) {
         let is_sent = async || (cluster.live().into_iter().filter(has_name).count() >= 2).then_some(());
         eventually(&format!("{} on two nodes", person.name), SETTLED_WITHIN, is_sent).await;
     }
-    // The record names the copy within a second.
-    tokio::time::sleep(Duration::from_secs(3)).await;
+    // A compaction begins by having the records name the newest copies.
+    cluster.nodes[cluster.any_live()]
+        .cli(&["node", "compact"])
+        .await
+        .ok();
 }
 
 #[tokio::test]
@@ -124,6 +127,25 @@ async fn sleeping_people_move_to_a_new_node_with_their_files_and_return_with_a_b
             for person in &people {
                 person.assert_has_note(&cluster.nodes[1]).await;
                 notes::write(&person.at(&cluster.nodes[0]), SERVER, "after the backup").await;
+            }
+            let warned = cluster.nodes[0]
+                .cli(&["server", "set", SERVER, "--stateless"])
+                .await
+                .stderr;
+            assert!(warned.contains("stop using their own files"), "{warned}");
+            assert_eq!(
+                notes::call(&people[0].at(&cluster.nodes[0]), SERVER, "read").await,
+                "of the administrator"
+            );
+            cluster.nodes[0]
+                .cli(&["server", "set", SERVER, "--no-stateless"])
+                .await
+                .ok();
+            for person in &people {
+                assert_eq!(
+                    notes::call(&person.at(&cluster.nodes[0]), SERVER, "read").await,
+                    "after the backup"
+                );
             }
             let status = cluster.nodes[0].cli(&["status"]).await.stdout;
             assert!(!status.contains("set aside"), "{status}");
@@ -174,7 +196,7 @@ async fn a_rebalance_moves_people_with_processes_and_a_killed_node_interrupts_on
             wait_spread(&cluster.nodes[1], 9, 5).await;
             wait_copied(cluster, &people).await;
 
-            // The node of the first process, for which nobody else must wait.
+            // The node of the first process, for which the people on other nodes must not wait.
             let mut others = Vec::new();
             for person in people
                 .iter()
@@ -288,6 +310,44 @@ async fn without_a_sandbox_a_home_moves_and_a_write_outside_it_binds_only_its_sh
                 .await
                 .ok();
             assert_eq!(wait_spread(&cluster.nodes[0], 8, 8).await[other], 8);
+        })
+        .await;
+}
+
+#[tokio::test]
+async fn people_list_and_call_tools_while_the_first_process_waits_for_its_node() {
+    if parts::sandbox().is_none() {
+        return;
+    }
+    let mut cluster = ClusterOptions::default()
+        .environment("TROUPE_UPSTREAM_HOME_BYTES_MAX", "100000")
+        .start(3)
+        .await;
+    cluster
+        .explained(async |cluster: &mut Cluster| {
+            cluster.nodes[0]
+                .add_server_with(SERVER, &["--sandbox"], &notes::command(SERVER))
+                .await;
+            let people = add_people(&cluster.nodes[0], 4).await;
+            write_names(&cluster.nodes[0], &people).await;
+            notes::call(&cluster.nodes[0].api, SERVER, "fill").await;
+            cluster
+                .wait_placement(SERVER, "bound", |placement| placement["bound_by"].is_string())
+                .await;
+            wait_copied(cluster, &people).await;
+            let first = cluster.node_of(SERVER).await;
+            let witness = (first + 1) % 3;
+            cluster.kill(first).await;
+            cluster.wait_warning(witness, "server_stays", SERVER).await;
+            for person in &people {
+                person.assert_has_note(&cluster.nodes[witness]).await;
+                let tools = person
+                    .at(&cluster.nodes[witness])
+                    .get("/api/v1/servers/notes/tools")
+                    .await
+                    .ok();
+                assert_eq!(tools["items"][0]["name"], "write");
+            }
         })
         .await;
 }

@@ -174,6 +174,10 @@ async fn a_command_that_runs_as_it_is_gives_people_their_own_processes_in_the_no
 
     printed(&node, "server set desk --as-is=false").await;
     call(&ada, "read", "~/note").await.unwrap_err();
+    assert_has(
+        &run(&node, "server add other --as-is -- true").await.failed(),
+        &["--sharing per_principal"],
+    );
 }
 
 #[tokio::test]
@@ -186,7 +190,11 @@ async fn a_write_that_fails_only_for_a_further_person_names_the_shared_process()
     node.add_server_with("desk", &["--env", &place], &command).await;
     call(&node.api, "write", "note").await.unwrap();
     let ada = Person::add(&node, "ada").await.api;
-    let failure = call(&ada, "write", "note").await.unwrap_err();
+    let arguments = json!({ "arguments": { "target": "note" } });
+    let failure = ada
+        .post("/api/v1/servers/desk/tools/write/call", &arguments)
+        .await
+        .text;
     assert_has(
         &failure,
         &["database is locked", "troupe server set desk --sharing shared"],

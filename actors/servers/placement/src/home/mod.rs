@@ -7,9 +7,10 @@
 //!
 //! # Layout
 //! - `folders`: where a node keeps homes, and names the copies that it needs
-//! - `capture`: one home at one moment; `copy`: the regular copies; `handover`: a copy for a move or a backup, and what is removed then
+//! - `capture`: one home at one moment; `copy`, `publish`: the regular copies; `handover`: a copy for a move or a backup, and what is removed then
 //! - `transfer`: a copy between nodes; `whole_archives`: the same for copies from before format 5
-//! - `acquire`: how a node becomes the holder; `revert`: back to the copy between calls; `snapshot`: back to before an upgrade
+//! - `acquire`: how a node becomes the holder; `local_files`: what keeps it from that
+//! - `revert`: back to the copy between calls; `snapshot`: back to before an upgrade
 //! - `backup`: homes in backups; `expiry`: the end of what removals have set aside; `erase`: the homes of an erased user
 //! - `gather`: the homes of a server of format 3, which were on several nodes; `divide`: those that were not with their shares
 //! - `share_snapshots`: back to before an upgrade, for the shares
@@ -25,6 +26,8 @@ pub(crate) mod expiry;
 mod folders;
 mod gather;
 pub(crate) mod handover;
+mod local_files;
+mod publish;
 pub(crate) mod revert;
 pub(crate) mod set_aside;
 pub(crate) mod share_snapshots;

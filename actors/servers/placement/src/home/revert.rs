@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use troupe_protocol::api::Severity;
 use troupe_protocol::cluster::PlacementUnit;
+use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
 use troupe_runtime::clock;
@@ -76,11 +77,17 @@ impl HomeReverter<'_> {
             .filter_map(|needs| Some((needs.name, needs.files?)))
             .collect();
         units.retain(|(_, files)| files.revertible_to().is_some());
-        if units.is_empty() {
-            return Err(PlacementError::NothingToRevert(server.clone()));
-        }
+        let mut has_reverted = false;
         for (name, files) in units {
-            self.context.peers().revert_at(files.holder, &name).await?;
+            match self.context.peers().revert_at(files.holder, &name).await {
+                Ok(()) => has_reverted = true,
+                // The person whose home was copied during a call has been erased since.
+                Err(error) if error.code() == Code::NotFound => {}
+                Err(error) => return Err(error),
+            }
+        }
+        if !has_reverted {
+            return Err(PlacementError::NothingToRevert(server.clone()));
         }
         self.context
             .files

@@ -1,4 +1,4 @@
-//! Removes the placements and records of servers that are gone, and what stateless servers no longer have: records and shares.
+//! Removes the placements and records of servers that are gone, and the records of stateless servers' first processes.
 
 use std::collections::BTreeSet;
 
@@ -53,7 +53,9 @@ fn placements(context: &PlacementContext, membership: &Membership) -> Vec<Placem
             registry
                 .entry(unit.server.as_str())
                 .is_some_and(|entry| match unit.share {
-                    Some(_) => entry.operation.has_shares() && entry.created_at == placement.registered_at,
+                    Some(_) => {
+                        entry.operation.has_personal_default && entry.created_at == placement.registered_at
+                    }
                     None => entry.operation.is_process(),
                 })
         });
@@ -76,13 +78,16 @@ fn record_keys(context: &PlacementContext) -> Result<Vec<String>, PlacementError
     let registry = context.registry.view();
     removed.extend(context.registry.soft_deleted().all()?);
     let mut kept: BTreeSet<String> = removed.iter().filter_map(key_of_removed).collect();
-    for entry in registry.entries().filter(|entry| !entry.operation.stateless) {
-        kept.insert(key_of(entry.operation.folder_of(&entry.name), entry.created_at));
+    let mut stateless = BTreeSet::new();
+    for entry in registry.entries() {
+        let key = key_of(entry.operation.folder_of(&entry.name), entry.created_at);
+        stateless.extend(entry.operation.stateless.then(|| key.clone()));
+        kept.insert(key);
     }
     let mut keys = Vec::new();
     for (key, record) in records {
         // A restore writes the record before the server.
-        if !kept.contains(first_key_in(&key)) && !record.is_restored {
+        if (!kept.contains(first_key_in(&key)) || stateless.contains(&key)) && !record.is_restored {
             keys.push(key);
         }
     }

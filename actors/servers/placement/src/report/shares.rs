@@ -102,13 +102,13 @@ fn warning(server: &ServerName, trouble: ShareTrouble, people: &str) -> Warning 
             )
             .with_remedy(remedy)
         }
-        ShareTrouble::HasWritten => {
-            cannot_fail_over("a process has written outside its home folder".to_owned())
-                .with_severity(Severity::Info)
-                .with_remedy(Remedy::manual(
-                    "Keep files in the home",
-                    "have the server keep its files below HOME",
-                ))
-        }
+        ShareTrouble::HasWritten => cannot_fail_over(
+            "a process has written outside its home folder".to_owned(),
+        )
+        .with_severity(Severity::Info)
+        .with_remedy(Remedy::manual(
+            "Keep files in the home",
+            "have the server keep its files below HOME; the person concerned finds the write in `troupe account log`",
+        )),
     }
 }

@@ -5,7 +5,7 @@ use std::{process::ExitCode, time::Duration};
 
 use clap::Args;
 use serde_json::{Value, json};
-use troupe_protocol::server::{McpGeneration, Operation, ServerMove, ServerPatch, ServerPlacement};
+use troupe_protocol::server::{McpGeneration, Operation, ServerMove, ServerPatch, ServerPlacement, Sharing};
 use troupe_protocol::text::escaped;
 
 use super::headings;
@@ -124,7 +124,7 @@ pub fn note(detail: &Value) -> Option<String> {
     ))
 }
 
-/// Warns of a change that can separate a server from the files that bind it.
+/// Warns of a change that can separate a server from the files that bind it, or people from theirs.
 pub async fn warn_of_left_files(
     client: &Client,
     name: &str,
@@ -136,11 +136,22 @@ pub async fn warn_of_left_files(
         .as_ref()
         .is_some_and(|change| change.enabled != Some(false));
     let on = patch.on.as_deref().filter(|on| !on.is_empty());
-    if !asks_for_sandbox && on.is_none() {
+    let ends_personal_homes =
+        patch.stateless == Some(true) || patch.as_is == Some(true) || patch.sharing == Some(Sharing::Shared);
+    if !asks_for_sandbox && on.is_none() && !ends_personal_homes {
         return Ok(());
     }
     let detail = client.get(&["servers", name], &[]).await?;
     let placement = &detail["placement"];
+    let keeps_homes = patch.sharing != Some(Sharing::Shared)
+        && patch.stateless != Some(true)
+        && detail["operation"]["sandbox"].is_object();
+    if ends_personal_homes && !keeps_homes && placement["people"].is_object() {
+        output.note(&format!(
+            "warning: the people of {name} stop using their own files, and can see what the others store from now on. Their \
+             files are kept, and return when you take this change back"
+        ));
+    }
     let Some(reason) = placement["bound_by"].as_str() else {
         return Ok(());
     };
@@ -187,7 +198,7 @@ pub fn lines(operation: &Operation, placement: Option<&ServerPlacement>) -> Vec<
             Some(files) => lines.push(("  bound by", files.clone())),
             None => lines.extend(placement.on_failure.clone().map(|text| ("  failover", text))),
         }
-        lines.extend(describe_people(placement).map(|text| ("people", text)));
+        lines.extend(describe_people(placement).map(|text| ("personal homes", text)));
     }
     lines.extend(operation.on.clone().map(|on| ("only on", on)));
     lines.extend(operation.stateless.then(|| ("stateless", "yes".to_owned())));

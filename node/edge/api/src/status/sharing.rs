@@ -38,6 +38,9 @@ pub(crate) fn note(state: &ApiState, name: &ServerName, operation: &Operation) -
     let sharing = state.registry.default_sharing(name);
     let mut advice = match sharing.as_ref().and_then(DefaultSharing::personal_process) {
         Some(_) => WINDOW_ADVICE,
+        None if operation.stateless => {
+            "with --no-stateless, each person has their own process and home folder"
+        }
         None => "--sharing per_principal gives each person a process, but the same named data",
     };
     let mut effect = describe_processes(sharing);

@@ -36,9 +36,9 @@ test("a link is cut if one end says so, and unknown if both ends are silent", ()
   expect(links).toMatchObject({ "a b": ["up", 500], "a c": ["cut", null], "b c": ["up", null], "c d": ["unknown", null] });
 });
 
-test("a server has a mark at each replica, and one outside if it has a URL", () => {
-  expect(model.areas.map(({ marks }) => marks.map(({ server }) => server))).toEqual([["files", "search"], ["search"], ["mute"], []]);
-  expect(model.areas[1]?.marks[0]).toMatchObject({ calls: 7, replicas: 2 });
+test("a server has a mark at each replica and with each node's people, and one outside if it has a URL", () => {
+  expect(model.areas.map(({ marks }) => marks.map(({ server }) => server))).toEqual([["files", "search"], ["files", "search"], ["mute"], []]);
+  expect(model.areas[1]?.marks).toMatchObject([{ personal: 1, replicas: 1 }, { calls: 7, replicas: 2 }]);
   expect(model.outside).toMatchObject([{ server: "web", personal: 1 }]);
   expect(model.areas.map(({ personalProcesses }) => personalProcesses)).toEqual([2, 1, 0, 0]);
 });

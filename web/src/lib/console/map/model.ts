@@ -83,7 +83,7 @@ function marksOf(overview: Overview, map: ClusterMap): Mark[] {
   return map.servers.flatMap(({ name, is_process, nodes }) => {
     const replicas = new Set(nodes);
     const withPeople = map.nodes.filter(({ report }) => is_process && report?.personal_connections[name]).map(({ id }) => id);
-    const places = replicas.size > 0 ? [...replicas.union(new Set(withPeople))] : [null];
+    const places = replicas.size > 0 ? [...new Set([...nodes, ...withPeople])] : [null];
     const personalAt = (node: string | null) => sum(map.nodes.filter(({ id }) => !node || id === node).map(({ report }) => report?.personal_connections[name] ?? 0));
     return places.map((node, index) => ({ key: `${name} ${index}`, server: name, node, isProcess: is_process, status: statusAt(name, node), calls: calls.get(name) ?? 0, replicas: Math.max(replicas.size, 1), personal: personalAt(node), usage: node ? usageOnNode(usages.get(node), name) : "" }));
   });

@@ -15,7 +15,7 @@
   </div>
   <div>
     <label class="flex items-center gap-2 text-sm font-medium"><input type="checkbox" aria-describedby="{id}-hint" bind:checked={form.stateless} />Stateless</label>
-    <p id="{id}-hint" class="hint">The server keeps nothing that later calls need. It may then move at any time, and run on several nodes.</p>
+    <p id="{id}-hint" class="hint">The server keeps nothing that later calls need. All people then share its process, which may move at any time, and run on several nodes.</p>
   </div>
   {#if form.stateless}
     <div>

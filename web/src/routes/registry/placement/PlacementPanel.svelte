@@ -17,6 +17,7 @@
     "Files last copied": placement.copied_at && moment(placement.copied_at),
     "Bound by": placement.bound_by,
     Failover: !placement.bound_by && placement.on_failure,
+    "Personal homes": Object.entries(placement.people ?? {}).map(([node, count]) => `${count} on ${node}`).join(", "),
   });
 </script>
 

@@ -95,7 +95,7 @@ impl PlacedServer {
     }
 
     /// For a caller whose process is in a share, and so must not wait for the node of the first process. `None` if that is this node,
-    /// or is going to answer.
+    /// or has yet to introduce the server.
     pub async fn open_for_share(
         connection_pool: &OpaqueArc<UpstreamConnectionPool>,
         name: &ServerName,
@@ -105,21 +105,19 @@ impl PlacedServer {
         if connection_pool.pooled_server(name).is_some() {
             return None;
         }
-        if let Some(info) = connection_pool.info_of(name) {
-            return Some(Ok(Self {
-                connection_pool: connection_pool.clone(),
-                name: name.clone(),
-                connection_key: ConnectionKey::SHARED,
-                info,
-                own_info: None,
-            }));
+        let cluster = &connection_pool.cluster;
+        let first = cluster.placement_of(name.as_str())?;
+        // Then the caller's process gives the lists, too.
+        if first.stays.is_some() && !cluster.membership().is_alive(first.nodes[0]) {
+            return Some(Self::open_for(connection_pool, name, own_key(), deadline).await);
         }
-        connection_pool
-            .cluster
-            .placement_of(name.as_str())?
-            .stays
-            .as_ref()?;
-        Some(Self::open_for(connection_pool, name, own_key(), deadline).await)
+        Some(Ok(Self {
+            connection_pool: connection_pool.clone(),
+            name: name.clone(),
+            connection_key: ConnectionKey::SHARED,
+            info: connection_pool.info_of(name)?,
+            own_info: None,
+        }))
     }
 
     /// The server over the connection that only these clients use, created if necessary.

@@ -1,1 +1,0 @@
-import{Br as e,bi as r,gi as n}from"./index-C-jDX5XW.js";import{t}from"./PageFrame-r0oT8c_A.js";import{t as i}from"./KeyList-C9gl_iIL.js";function a(a){e(`19bzorp`,e=>{n(()=>{r.title=`My API keys and clients · Troupe`})}),t(a,{title:`My API keys and clients`,children:(e,r)=>{i(e,{})},$$slots:{default:!0}})}export{a as default};
