@@ -244,18 +244,19 @@ async fn a_restore_right_after_a_move_sets_the_newer_files_aside() {
     };
     let cluster = Cluster::start(2).await;
     cluster.nodes[0]
-        .add_server_with(SERVER, &PERSONAL, &command)
+        .add_server_with(SERVER, &[&PERSONAL[..], &["--on", "node-0"]].concat(), &command)
         .await;
-    let target = 1 - cluster.node_of(SERVER).await;
-    let node = &cluster.nodes[target];
+    let node = &cluster.nodes[1];
     let backup = node.scratch().join("before.backup").display().to_string();
     let ada = person(node, "ada").await;
     ada.add("older").await;
     node.back_up(&backup).await;
     ada.add("newer").await;
-    node.cli(&["server", "move", SERVER, &format!("node-{target}")])
-        .await
-        .ok();
+    node.cli(&["server", "set", SERVER, "--on", "node-1"]).await.ok();
+    let has_moved = |placement: &serde_json::Value| placement["people"] == json!({ "node-1": 1 });
+    cluster
+        .wait_placement(SERVER, "with its person on node-1", has_moved)
+        .await;
 
     node.cli(&["restore", &backup, "--replace-everything"]).await.ok();
 

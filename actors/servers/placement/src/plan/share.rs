@@ -122,6 +122,12 @@ impl PlanInput<'_> {
         }
         let (of_server, of_all) = self.people.of(&unit.server, node);
         let turn = Address::new(EntityKind::Upstream, unit.key()).turn_of(node, self.membership);
-        (of_server, of_all, turn)
+        // That node has the packages already.
+        let order = if self.needs.first_node == Some(node) {
+            0
+        } else {
+            turn + 1
+        };
+        (of_server, of_all, order)
     }
 }

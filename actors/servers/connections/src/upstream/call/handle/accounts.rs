@@ -65,18 +65,7 @@ impl UpstreamsHandle {
     ) -> Result<UpstreamHandle, UpstreamError> {
         let connection_pool = &self.connection_pool;
         if !connection_pool.is_personal(server) {
-            if self.personal_process_of(server, on_behalf_of.owner).is_some() {
-                let own_key = || {
-                    ConnectionKey::of_identity(ConnectionIdentity::Principal(on_behalf_of.owner.identity()))
-                };
-                if let Some(placed) =
-                    boxed(|| PlacedServer::open_for_share(connection_pool, server, own_key, deadline)).await
-                {
-                    let target = CallTarget::Placed(placed?);
-                    return Ok(UpstreamHandle { target });
-                }
-            }
-            return self.get(server, deadline).await;
+            return self.get_without_account(server, on_behalf_of, deadline).await;
         }
         let identity = on_behalf_of.owner.identity();
         let needs_account = || connection_pool.needs_account(server);
@@ -95,6 +84,26 @@ impl UpstreamsHandle {
         Ok(UpstreamHandle {
             target: CallTarget::Placed(placed),
         })
+    }
+
+    /// As [`get`](UpstreamsHandle::get), but a caller with an own process does not depend on the node of the first one.
+    async fn get_without_account(
+        &self,
+        server: &ServerName,
+        caller: &OnBehalfOf<'_>,
+        deadline: Deadline,
+    ) -> Result<UpstreamHandle, UpstreamError> {
+        let pool = &self.connection_pool;
+        let own_key = || ConnectionKey::of_identity(ConnectionIdentity::Principal(caller.owner.identity()));
+        if self.personal_process_of(server, caller.owner).is_some()
+            && !pool.is_personal(server)
+            && let Some(placed) =
+                boxed(|| PlacedServer::open_for_share(pool, server, own_key, deadline)).await
+        {
+            let target = CallTarget::Placed(placed?);
+            return Ok(UpstreamHandle { target });
+        }
+        self.get(server, deadline).await
     }
 
     /// Connects once with the credentials of an account, lists the tools and disconnects.
@@ -203,9 +212,9 @@ impl UpstreamsHandle {
         if let Some(items) = self.list_of_account(server, principal, kind, deadline).await? {
             return Ok(items);
         }
-        let upstream = self.get(server, deadline).await?;
-        let items = upstream.list(kind, deadline).await?;
         let caller = OnBehalfOf::principal(principal);
+        let upstream = self.get_without_account(server, &caller, deadline).await?;
+        let items = upstream.list(kind, deadline).await?;
         if !self.is_administrators_list(server, kind, &items, &caller) {
             return Ok(items);
         }
