@@ -26,16 +26,23 @@ const WAYS: [WayToAdd; 4] = [
 ];
 
 async fn add(node: &Node, name: &str, way: WayToAdd, fixtures: &Fixtures) {
+    let is_browser = name == "playwright";
     match way {
         WayToAdd::Pasted => paste(node, name, "", fixtures).await,
-        WayToAdd::PastedIntoSandbox => paste(node, name, "--sandbox", fixtures).await,
+        WayToAdd::PastedIntoSandbox => {
+            paste(node, name, "--sandbox", fixtures).await;
+            if is_browser {
+                printed(node, &fixtures.fill("server set playwright --allow-host {site}")).await;
+            }
+        }
         WayToAdd::Installed => install(node, case_of(name), fixtures).await,
         WayToAdd::InstalledWithoutSandbox => {
-            printed(
-                node,
-                &format!("catalog install {name} --name {name} --no-sandbox"),
-            )
-            .await;
+            let mut line = format!("catalog install {name} --name {name} --no-sandbox");
+            if is_browser {
+                // Chromium's own sandbox does not start for root.
+                line += &fixtures.fill(" --set executable-path={chromium} -- --no-sandbox");
+            }
+            printed(node, &line).await;
         }
     }
     printed(node, &format!("access allow everyone {name}")).await;
@@ -122,14 +129,17 @@ async fn every_memory_has_a_graph_for_each_person() {
 
 #[tokio::test]
 #[ignore = "make test-catalog"]
-async fn a_pasted_browser_has_a_login_for_each_person() {
-    for runner in [with_namespaces(), with_landlock_alone()] {
-        assert_people_are_apart("playwright", WayToAdd::Pasted, runner).await;
+async fn every_browser_has_a_login_for_each_person_with_namespaces() {
+    for way in WAYS {
+        assert_people_are_apart("playwright", way, with_namespaces()).await;
     }
 }
 
 #[tokio::test]
 #[ignore = "make test-catalog"]
-async fn an_installed_browser_has_a_login_for_each_person() {
-    assert_people_are_apart("playwright", WayToAdd::Installed, with_namespaces()).await;
+async fn every_browser_has_a_login_for_each_person_without_namespaces() {
+    // A sandbox then allows no hosts, and so refuses a browser.
+    for way in [WayToAdd::Pasted, WayToAdd::InstalledWithoutSandbox] {
+        assert_people_are_apart("playwright", way, with_landlock_alone()).await;
+    }
 }
