@@ -30,7 +30,7 @@ use secrets::{FoundSecrets, SecretPaths};
 
 pub(super) const SOCKET_PREFIX: &str = "troupe-confinement-";
 /// What package tools, browsers and `mcp-remote` create in a home at their first start.
-const TOOL_FOLDERS: [&str; 12] = [
+const TOOL_FOLDERS: [&str; 13] = [
     ".cache",
     ".config/chromium",
     ".config/google-chrome",
@@ -43,6 +43,7 @@ const TOOL_FOLDERS: [&str; 12] = [
     ".mcp-auth",
     ".npm",
     ".pki",
+    ".playwright-mcp",
 ];
 
 /// What the node sends to the new process. Not `Debug`, because the environment has secrets.
