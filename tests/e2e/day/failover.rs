@@ -49,9 +49,11 @@ async fn the_time_server_fails_over_and_sqlite_never_answers_from_another_file()
 
             assert_eq!(bound_servers(cluster).await, ["shop"]);
             let warning = cluster.wait_warning(0, "server_bound", "shop").await;
-            for words in ["argument --db-path", "--on node-2", "--stateless"] {
+            for words in ["argument --db-path", "--on node-2"] {
                 assert!(warning.contains(words), "{warning}");
             }
+            // That option would give all people one process.
+            assert!(!warning.contains("--stateless"), "{warning}");
 
             // No call has written to the database so far.
             cluster.kill(2).await;
