@@ -184,7 +184,7 @@ async fn a_command_that_runs_as_it_is_gives_people_their_own_processes_in_the_no
 async fn a_write_that_fails_only_for_a_further_person_names_the_shared_process() {
     let node = Node::start().await;
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/servers/locking.py");
-    let command = ["python3", script].map(str::to_owned);
+    let command = ["python3", "-B", script].map(str::to_owned);
     // The variable does not look like a path, as if the server had its own fixed one.
     let place = format!("PLACE={}", node.scratch().display().to_string().replace('/', " "));
     node.add_server_with("desk", &["--env", &place], &command).await;
