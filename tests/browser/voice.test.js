@@ -66,22 +66,37 @@ describe("voice", { skip: whyAbsent("speech") }, () => {
     node = await TroupeNode.startWithModels();
     await node.addServer("time", servers.time);
     const file = await recording(node);
-    browser = await launch(FAKE_DEVICE, ANSWER_TO_PROMPTS, `--use-file-for-fake-audio-capture=${file}%noloop`, "--autoplay-policy=no-user-gesture-required");
+    browser = await launch(FAKE_DEVICE, ANSWER_TO_PROMPTS, `--use-file-for-fake-audio-capture=${file}%noloop`, "--autoplay-policy=user-gesture-required");
   });
   after(async () => {
     await browser?.close();
     await node?.stop();
   });
 
-  /** Its audio repeats until the test ends the loop of `globalThis.audio`, so that no answer ends before the test has seen it. */
+  /**
+   * The page has Safari's rule for sound: an element plays only if it was once started within a gesture. `globalThis.audio` is the element
+   * that last spoke. It repeats until the test ends its loop, so that no answer ends before the test has seen it.
+   */
   async function pageWithMicrophone(at = node, key = undefined) {
     const page = await loggedIn(browser, at, {}, key);
     await page.evaluate(() => {
+      const SPEECH_SECONDS_MIN = 0.2;
+      globalThis.audioElements = 0;
       globalThis.Audio = class extends Audio {
+        #isAllowed = false;
+
         constructor(source) {
           super(source);
-          this.loop = true;
-          globalThis.audio = this;
+          globalThis.audioElements++;
+          this.addEventListener("loadedmetadata", () => {
+            this.loop = this.duration > SPEECH_SECONDS_MIN;
+            globalThis.audio = this.loop ? this : null;
+          });
+        }
+
+        play() {
+          this.#isAllowed ||= ["click", "keydown", "pointerdown", "pointerup"].includes(globalThis.event?.type);
+          return this.#isAllowed ? super.play() : Promise.reject(new DOMException("The request is not allowed by the user agent", "NotAllowedError"));
         }
       };
     });
@@ -114,11 +129,12 @@ describe("voice", { skip: whyAbsent("speech") }, () => {
     assert.equal(await page.evaluate(() => globalThis.audio.playbackRate), 2);
     await reading.getByRole("button", { name: "Play" }).click();
     await eventually("the end of the answer", 60_000, async () => {
-      await page.evaluate(() => (globalThis.audio.loop = false)); // each part of the answer has its own audio
+      await page.evaluate(() => (globalThis.audio.loop = false)); // each part of the answer loops anew
       return (await reading.count()) === 0;
     });
     await article.getByRole("button", { name: "Read aloud" }).click();
-    await reading.getByRole("button", { name: "Pause" }).waitFor();
+    await reading.getByRole("button", { name: "Pause", disabled: false }).waitFor();
+    assert.equal(await page.evaluate(() => globalThis.audioElements), 1, "one element plays all answers");
     await button.press("Enter");
     await reading.waitFor({ state: "detached" }); // who speaks is not talked over
     await page.getByRole("button", { name: "Discard the recording" }).click();
@@ -138,6 +154,7 @@ describe("voice", { skip: whyAbsent("speech") }, () => {
     await assertAnswered(page);
     const { model, voice } = (await spoken).postDataJSON();
     assert.deepEqual({ model, voice }, { model: "kokoro", voice: "bf_emma" });
+    await eventually("the first sound", 60_000, () => page.evaluate(() => globalThis.audio?.currentTime > 0));
     await page.getByRole("button", { name: "Stop listening" }).click();
     await page.getByRole("button", { name: "Speak" }).waitFor();
     assertNoComplaints(page, "hands-free");
@@ -313,6 +330,7 @@ describe("voice", { skip: whyAbsent("speech") }, () => {
       finishWriting("yet.");
       await page.getByRole("article").getByText("the team yet.").waitFor();
       await assertOnlyDeployed("stable");
+      assert.equal(await page.evaluate(() => globalThis.audioElements), 1, "one element plays all parts");
       assertNoComplaints(page, "speech during a change");
     });
 

@@ -4,6 +4,7 @@ import { toasts } from "$lib/toasts.svelte";
 import { speak } from "./openai";
 import { completeSentences, partsOf, placeOf, progressAt } from "./parts";
 import { voiceSettings } from "./settings.svelte";
+import { SAMPLE_RATE_HZ, wav } from "./sound";
 
 type Stage = "off" | "loading" | "playing" | "paused";
 
@@ -21,10 +22,19 @@ class Player {
   /** The requested audio of parts, by index. */
   #sounds = new Map<number, Promise<Blob>>();
   #making = new AbortController();
+  /** One element plays all parts: Safari allows sound only from an element that was once started within a gesture. */
   #audio: HTMLAudioElement | null = null;
+
+  /** Plays a moment of silence, so that answers may be played later. Call it within a click or the press of a key. */
+  allowSound(): void {
+    if (this.stage === "playing" || this.stage === "paused" || this.#audio?.paused === false) return;
+    const silence = wav([new Int16Array(SAMPLE_RATE_HZ / 20)]);
+    this.#load(silence).play().catch(() => {}); // a refusal is reported when an answer is played
+  }
 
   play(turnId: string, text: string): void {
     this.stop();
+    this.allowSound();
     this.#parts = partsOf(text);
     if (this.#parts.length === 0) return;
     this.turnId = turnId;
@@ -103,8 +113,7 @@ class Player {
     try {
       const sound = await this.#sound(index);
       if (isOver()) return;
-      const audio = new Audio(URL.createObjectURL(sound));
-      this.#audio = audio;
+      const audio = this.#load(sound);
       audio.defaultPlaybackRate = audio.playbackRate = voiceSettings.values.speed;
       audio.ontimeupdate = () => (this.progress = progressAt(this.#parts, index, audio.currentTime / (audio.duration || 1)));
       audio.onended = () => void this.#playPart(index + 1, 0);
@@ -132,13 +141,20 @@ class Player {
     return sound;
   }
 
+  #load(sound: Blob): HTMLAudioElement {
+    this.#silence();
+    const audio = (this.#audio ??= new Audio());
+    const before = audio.src;
+    audio.src = URL.createObjectURL(sound);
+    URL.revokeObjectURL(before);
+    return audio;
+  }
+
   #silence(): void {
     const audio = this.#audio;
-    this.#audio = null;
     if (!audio) return;
-    audio.onended = audio.ontimeupdate = null;
+    audio.onended = audio.ontimeupdate = audio.onloadedmetadata = null;
     audio.pause();
-    URL.revokeObjectURL(audio.src);
   }
 }
 

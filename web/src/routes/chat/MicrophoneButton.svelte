@@ -2,6 +2,7 @@
   // Held while speaking, or pressed once before and once after: both work, with the keyboard too.
   import Mic from "@lucide/svelte/icons/mic";
   import type { Listening } from "$lib/voice/listening.svelte";
+  import { player } from "$lib/voice/player.svelte";
   import { voiceSettings } from "$lib/voice/settings.svelte";
 
   let { listening, large = false }: { listening: Listening; large?: boolean } = $props();
@@ -18,6 +19,8 @@
     pressedAt = null;
     if (event.button !== 0 || on) return;
     pressedAt = performance.now();
+    // The press of a finger is no gesture that allows sound, but its release is.
+    if (event.pointerType === "mouse") player.allowSound();
     listening.start();
   }
 
@@ -27,6 +30,7 @@
   }
 
   function clicked({ detail }: MouseEvent) {
+    player.allowSound();
     const byPointer = detail > 0;
     if (byPointer && pressedAt !== null) pressedAt = null; // the press has done it
     else if (on) listening.finish();
@@ -42,7 +46,10 @@
   title={on ? label : voiceSettings.values.handsFree ? "Speak: press once" : "Speak: hold the button, or press it to start and stop"}
   disabled={listening.stage === "understanding"}
   onpointerdown={pressed}
-  onpointerup={released}
+  onpointerup={() => {
+    player.allowSound();
+    released();
+  }}
   onpointerleave={released}
   onclick={clicked}
   oncontextmenu={(event) => pressedAt !== null && event.preventDefault()}
