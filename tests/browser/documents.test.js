@@ -79,6 +79,35 @@ test("a question with a file is answered from it, and the answer shows where", a
   assertNoComplaints(page, "documents in a chat");
 });
 
+test("the citation of a row opens that row in a table, and only cited passages are sources", async () => {
+  const rows = Array.from({ length: 600 }, (_, index) => `${index === 333 ? "Zebedee" : `C${index}`},${index % 2 ? "Riga" : "Kiel"},${index + 1}`);
+  const orders = join(node.folder, "orders.csv");
+  writeFileSync(orders, ["Customer,City,Amount", ...rows].join("\n"));
+  await node.cli("document", "add", orders);
+  const page = await loggedIn(browser, node);
+  const dialog = page.getByRole("dialog", { name: "orders.csv" });
+  // A calculation, and a quotation.
+  for (const question of ["what is the amount of Zebedee in orders.csv?", "search my documents for Zebedee Riga"]) {
+    await page.getByRole("textbox", { name: "Message" }).fill(question);
+    await page.getByRole("button", { name: "Send", exact: true }).click();
+    const sources = page.getByRole("article").filter({ hasText: question }).getByRole("group", { name: "Sources" }).getByRole("button");
+    await sources.first().click();
+    assert.equal(await sources.count(), 1);
+    const row = dialog.locator("tr[aria-current]");
+    await row.waitFor();
+    assert.deepEqual(await row.getByRole("cell").allInnerTexts(), ["Zebedee", "Riga", "334"]);
+    const { y } = await row.boundingBox();
+    assert.ok(y > 0 && y < page.viewportSize().height, "the row is in view");
+    await screenshot(page, "documents-row");
+    await assertAccessibleInBothThemes(page, "a cited row");
+    await dialog.getByRole("button", { name: "Close" }).click();
+  }
+  await page.getByRole("button", { name: /passages found but not cited/ }).click();
+  await page.getByRole("group", { name: "Passages that are not cited" }).waitFor();
+  await node.cli("document", "remove", "orders.csv");
+  assertNoComplaints(page, "a cited row");
+});
+
 test("files are dropped and pasted too, and one that cannot be read holds the question back", async () => {
   const page = await loggedIn(browser, node);
   await give(page, "drop", "dropped.txt", "Dropped words.");

@@ -1,4 +1,5 @@
 // An answer in pieces: text, and the tables that the node has cut, for which the rows are in the results of the calls. Pure.
+import { cellsOf } from "$lib/documents/tables";
 import { shapeOf, type Table } from "$lib/result/shape";
 import type { ToolCall } from "$lib/types";
 
@@ -38,8 +39,4 @@ export function aboveForms(answer: string): string {
 function tableOf(call: Pick<ToolCall, "result"> | undefined): Table | null {
   const shape = shapeOf(call?.result);
   return shape.kind === "table" ? shape.table : null;
-}
-
-function cellsOf(line: string): string[] {
-  return line.split(/(?<!\\)\|/).map((cell) => cell.trim().replaceAll("\\|", "|"));
 }

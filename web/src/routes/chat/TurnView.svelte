@@ -61,6 +61,8 @@
   const withRows = $derived(final && !turn.is_replaced ? turn.calls.findLast((call) => call.table) : undefined);
   const forms = $derived(final ? [] : turn.calls.flatMap(({ form }) => form ?? []));
   const sources = $derived(citationsOf(turn));
+  /** All text that may cite a source. */
+  const said = $derived([...turn.calls.flatMap(({ remark }) => remark ?? []), words].join("\n\n"));
   const approval = $derived(last && turn.status === "approval_needed" ? turn.approval : undefined);
   const offers = $derived(last && final ? (turn.offers ?? []) : []);
   const withoutAccount = $derived(last && final ? serversWithoutAccount(turn.calls) : []);
@@ -123,7 +125,7 @@
       {/each}
       <ProducedFiles files={turn.calls.flatMap((call) => call.files ?? [])} />
       {#if withRows?.table}{#key withRows.table.name}<Rows table={withRows.table} tool={withRows.tool} />{/key}{/if}
-      {#if final}<Sources passages={sources} notices={staleNoticesOf(turn, answer)} onopen={(passage) => (opened = passage)} />{/if}
+      {#if final}<Sources passages={sources} answer={said} notices={staleNoticesOf(turn, answer)} onopen={(passage) => (opened = passage)} />{/if}
       {#if approval}
         {#key approval.number}<ApprovalCard turnId={turn.id} request={approval} {ondecide} />{/key}
       {:else if turn.approval}
@@ -161,4 +163,4 @@
     </div>
   </div>
 </article>
-{#if opened}<PassageDialog passage={opened} onclose={() => (opened = null)} />{/if}
+{#if opened}<PassageDialog passage={opened} answer={said} onclose={() => (opened = null)} />{/if}

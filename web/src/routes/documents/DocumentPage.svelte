@@ -3,6 +3,7 @@
   import ArrowLeft from "@lucide/svelte/icons/arrow-left";
   import { collectionNameOf, readersOf } from "$lib/documents/access";
   import { collections, document, fileUrl, isShown, passages } from "$lib/documents/api";
+  import { pageKindOf } from "$lib/documents/citations";
   import { moment, plural, size } from "$lib/format";
   import { poll } from "$lib/poll";
   import { owned } from "$lib/resource.svelte";
@@ -46,7 +47,7 @@
     <header class="flex items-start gap-3">
       <a href="#/documents" class="btn btn-quiet btn-icon" aria-label="All documents"><ArrowLeft class="size-4" aria-hidden="true" /></a>
       <div class="min-w-0 flex-1">
-        <h1 class="break-words">{known.data?.name ?? "Document"}</h1>
+        <h1 class="break-words"><bdi>{known.data?.name ?? "Document"}</bdi></h1>
         {#if known.data}
           {const { size_bytes, pages, passages, created_at, owner, status, encoding, path, version } = $derived(known.data)}
           {const collection = $derived(collectionNameOf(known.data))}
@@ -54,7 +55,7 @@
             <StatusBadge {status} />
             {#if path}<span class="wrap-anywhere"><bdi>{known.data.address}</bdi>, version {version}</span>{/if}
             <span>{size(size_bytes)}</span>
-            {#if pages}<span>{plural(pages, "page")}</span>{/if}
+            {#if pages}<span>{plural(pages, pageKindOf(known.data.name))}</span>{/if}
             <span>{plural(passages, "passage")}</span>
             {#if encoding}<span>Encoding {encoding}</span>{/if}
             <span>Added by <bdi>{owner}</bdi>, {moment(created_at)}</span>
@@ -85,7 +86,7 @@
       {const last = $derived(text.data.at(-1)?.number ?? 0)}
       <article class="panel space-y-4 p-4 md:p-6">
         {#if first > 0}<a class="btn btn-small" href="#/documents/{params.id}/{first}">Previous passages</a>{/if}
-        <PassageList passages={text.data} {current} />
+        <PassageList name={known.data?.name ?? ""} passages={text.data} {current} />
         {#if last + 1 < (known.data?.passages ?? 0)}<a class="btn btn-small" href="#/documents/{params.id}/{last}">Next passages</a>{/if}
       </article>
     {/if}

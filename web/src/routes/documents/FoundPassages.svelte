@@ -1,6 +1,7 @@
 <script lang="ts">
   // Results of a search in the documents.
   import { citedName } from "$lib/documents/addresses";
+  import { pageKindOf, placeOf } from "$lib/documents/citations";
   import type { Resource } from "$lib/resource.svelte";
   import type { FoundPassage, FoundPassages as SearchResult } from "$lib/types";
   import Empty from "../../components/Empty.svelte";
@@ -27,8 +28,8 @@
           <button type="button" class="hover:bg-raised block w-full px-4 py-3 text-left -outline-offset-2" onclick={() => onopen(passage)}>
             <span class="text-accent text-sm font-medium wrap-anywhere"><bdi>{citedName(passage)}</bdi></span>
             <StaleMark reason={passage.stale} />
-            <span class="text-muted text-xs">{passage.page ? `page ${passage.page}` : ""} {passage.heading ?? ""}</span>
-            <span class="mt-1 line-clamp-3 text-sm leading-relaxed">{passage.text}</span>
+            <span class="text-muted text-xs">{pageKindOf(passage.name) === "sheet" ? "" : placeOf(passage)} <bdi>{passage.heading ?? ""}</bdi></span>
+            <span class="mt-1 line-clamp-3 text-sm leading-relaxed" dir="auto">{passage.text}</span>
           </button>
         </li>
       {/each}
