@@ -19,8 +19,14 @@
     // Every page accepts a login code, which must not stay in the history.
     else if (param("code")) setParams({ code: "" });
   });
+
+  /** Keys that confirm or discard unfinished input are not for the page. Safari ends the composition first, and marks its key with 229. */
+  function keepFromPage(event: KeyboardEvent) {
+    if (event.isComposing || event.keyCode === 229) event.stopPropagation();
+  }
 </script>
 
+<svelte:window onkeydowncapture={keepFromPage} />
 {#if router.location === CONSENT && window.top !== window.self}
   <!-- A page around the frame could disguise the buttons. -->
 {:else if !session.known || (session.me && router.location === "/")}

@@ -41,6 +41,6 @@
   {#if blocks}
     {#each blocks as html, index (index)}{@html html}{/each}
   {:else}
-    <p class="whitespace-pre-wrap">{text}</p>
+    <p class="whitespace-pre-wrap [unicode-bidi:plaintext]" dir="auto">{text}</p>
   {/if}
 </div>

@@ -27,14 +27,14 @@
 <div class="panel overflow-hidden text-sm">
   <Table {label}>
     <thead>
-      <tr>{#each table.columns as column (column)}<th scope="col" class={numbers.has(column) ? "num" : undefined}>{column}</th>{/each}</tr>
+      <tr>{#each table.columns as column (column)}<th scope="col" dir="auto" class={numbers.has(column) ? "num" : undefined}>{column}</th>{/each}</tr>
     </thead>
     <tbody>
       {#each table.rows.slice(0, rowsShown) as row, index (index)}
         <tr>
           {#each table.columns as column (column)}
             {const text = $derived(show(row[column]))}
-            <td class={["max-w-80 align-top break-words", numbers.has(column) && "num"]} title={text.length > CELL_CHARS_MAX ? text.slice(0, 2000) : undefined}>{short(text)}</td>
+            <td dir="auto" class={["max-w-80 align-top break-words", numbers.has(column) && "num"]} title={text.length > CELL_CHARS_MAX ? text.slice(0, 2000) : undefined}>{short(text)}</td>
           {/each}
         </tr>
       {/each}

@@ -5,10 +5,10 @@ export function codeAndTables(markdown: MarkdownIt, highlight: (code: string, la
   const rules = markdown.renderer.rules;
   const codeBlock = (code: string, language = ""): string => {
     const html = (language && highlight(code, language.toLowerCase())) || markdown.utils.escapeHtml(code);
-    return `<div class="code-block"><pre tabindex="0"><code>${html}</code></pre><button type="button" class="btn btn-small code-copy" data-copy>Copy</button></div>`;
+    return `<div class="code-block" dir="ltr"><pre tabindex="0"><code>${html}</code></pre><button type="button" class="btn btn-small code-copy" data-copy>Copy</button></div>`;
   };
   rules.fence = (tokens, index) => codeBlock(tokens[index]?.content ?? "", tokens[index]?.info.trim().split(/\s/)[0]);
   rules.code_block = (tokens, index) => codeBlock(tokens[index]?.content ?? "");
-  rules.table_open = () => '<div class="table-scroll" tabindex="0" role="group" aria-label="Table"><table>';
+  rules.table_open = () => '<div class="table-scroll" dir="auto" tabindex="0" role="group" aria-label="Table"><table>';
   rules.table_close = () => "</table></div>";
 }

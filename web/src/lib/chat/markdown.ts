@@ -20,6 +20,11 @@ rules.image = (tokens, index) => {
 };
 formulas(markdown, (tex, display) => maths?.(tex, display) ?? null);
 
+// Only outer blocks: `auto` skips the text of inner elements that have a direction. The styles order the inner ones.
+markdown.core.ruler.push("direction", ({ tokens }) => {
+  for (const token of tokens) if (token.level === 0 && token.nesting === 1) token.attrSet("dir", "auto");
+});
+
 // "[2]" in the text stands for the second source, if the answer has one.
 markdown.inline.ruler.before("link", "citation", (state, silent) => {
   const found = /^\[(\d{1,2})\](?![([])/.exec(state.src.slice(state.pos, state.pos + 5));

@@ -33,7 +33,7 @@
 <Dialog title="Your instructions" {onclose}>
   <Loaded resource={stored}>
     <label class="label" for={id}>Instructions for the language model</label>
-    <textarea {id} class="field" rows="8" aria-describedby="{id}-hint" placeholder="I work in sales. Answer briefly, and give amounts in euros." bind:value={text}></textarea>
+    <textarea {id} class="field" rows="8" dir="auto" aria-describedby="{id}-hint" placeholder="I work in sales. Answer briefly, and give amounts in euros." bind:value={text}></textarea>
     <p id="{id}-hint" class="hint mb-2">They apply to all your conversations with a language model.</p>
     {#if error}<Problem {error} what="Instructions not saved" />{/if}
   </Loaded>

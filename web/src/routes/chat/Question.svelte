@@ -14,6 +14,6 @@
     <p><code class="font-mono text-xs font-semibold">{submission.tool}</code> <span class="text-muted text-sm">on {submission.server}</span></p>
     <Values values={Object.entries(submission.arguments).map(([name, value]) => ({ name, value }))} />
   {:else}
-    <p class="whitespace-pre-wrap">{text}</p>
+    <p class="whitespace-pre-wrap [unicode-bidi:plaintext]" dir="auto">{text}</p>
   {/if}
 </div>

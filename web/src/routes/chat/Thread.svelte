@@ -109,7 +109,7 @@
   <!-- svelte-ignore a11y_no_noninteractive_tabindex (a scrollable region must be reachable by keyboard) -->
   <div bind:this={viewport} class={["h-full overflow-y-auto contain-strict -outline-offset-2", held !== null && "[overflow-anchor:none]"]} onscroll={scrolled} tabindex="0" role="group" aria-label="Messages">
     <div bind:this={content} class="mx-auto max-w-3xl space-y-8 px-4 py-6 md:px-6">
-      <h1 class="sr-only">{title}</h1>
+      <h1 class="sr-only" dir="auto">{title}</h1>
       {#if conversation.error}
         <Problem error={conversation.error} what="The conversation could not be loaded" />
       {:else if !conversation.loaded && turns.length === 0 && !conversation.sending}
