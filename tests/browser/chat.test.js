@@ -90,11 +90,11 @@ test("without a suitable tool, the answer says so", async () => {
 
 test("a question that was not sent stays in the message field", async () => {
   const page = await loggedIn(browser, node);
+  await ask(page, "what can you do?");
   await page.route("**/api/v1/conversations/*/messages", (route) => route.abort());
   const field = page.getByRole("textbox", { name: "Message" });
   await field.fill("what time is it in Tokyo?");
   await page.keyboard.press("Enter");
-  await page.waitForURL(/\/chat\/\w+/);
   await page.getByText(/^Message not sent/).waitFor();
   await assertEventually(async () => assert.equal(await field.inputValue(), "what time is it in Tokyo?"));
 });

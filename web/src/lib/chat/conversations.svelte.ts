@@ -15,8 +15,17 @@ const QUIET_MS = 10_000;
 /** What events have described since a request began. The response may be older. */
 type Heard = { turns: Set<string>; summary: boolean };
 
+type ListChange = { summary: ConversationSummary } | { deletedId: string };
+
 class ConversationList extends Resource<ConversationSummary[]> {
   readonly items = $derived<ConversationSummary[]>(this.data ?? []);
+  /** The live connection describes only the open conversation, so the tabs of a browser tell each other what they learn. */
+  readonly #tabs = new BroadcastChannel("troupe.conversations");
+
+  constructor() {
+    super();
+    this.#tabs.onmessage = ({ data }: MessageEvent<ListChange>) => this.#apply(data);
+  }
 
   read = (): void => {
     void this.load(async (signal) => (await get<Page<ConversationSummary>>("/conversations", { limit: 500 }, { signal })).items);
@@ -29,8 +38,7 @@ class ConversationList extends Resource<ConversationSummary[]> {
   }
 
   async change(id: string, change: ConversationPatch): Promise<void> {
-    const changed = await patch<ConversationSummary>(path`/conversations/${id}`, change);
-    this.update((items) => items?.map((item) => (item.id === id ? changed : item)));
+    this.put(await patch<ConversationSummary>(path`/conversations/${id}`, change));
   }
 
   /** Changes the tools whose calls need no approval in a conversation. */
@@ -53,13 +61,33 @@ class ConversationList extends Resource<ConversationSummary[]> {
     this.drop(id);
   }
 
-  put(summary: ConversationSummary): void {
-    this.update((items) => [summary, ...(items ?? []).filter((item) => item.id !== summary.id)]);
+  /** Deletes a conversation unless a message has arrived in it. Returns whether it did. */
+  async removeIfEmpty(id: string): Promise<boolean> {
+    const isEmpty = (await this.whole(id)).history.length === 0;
+    if (isEmpty) await this.remove(id);
+    return isEmpty;
   }
 
-  drop(id: string): void {
-    forgetDraft(id);
-    this.update((items) => items?.filter((item) => item.id !== id));
+  put(summary: ConversationSummary): void {
+    this.#share({ summary });
+  }
+
+  drop(deletedId: string): void {
+    this.#share({ deletedId });
+  }
+
+  #share(change: ListChange): void {
+    this.#apply(change);
+    this.#tabs.postMessage(change);
+  }
+
+  #apply(change: ListChange): void {
+    if ("summary" in change) {
+      this.update((items) => [change.summary, ...(items ?? []).filter((item) => item.id !== change.summary.id)]);
+    } else {
+      forgetDraft(change.deletedId);
+      this.update((items) => items?.filter((item) => item.id !== change.deletedId));
+    }
   }
 }
 
@@ -89,6 +117,7 @@ export class OpenConversation {
   /** The number of the last request, and of the latest whose response was used. */
   #requested = 0;
   #used = 0;
+  #isWatched = false;
 
   constructor(readonly id: string) {}
 
@@ -97,24 +126,27 @@ export class OpenConversation {
     const unhear = live.on(`conversations/${this.id}`, (event) => this.#hear(event), () => void this.#read());
     const isBehind = () => live.lost || performance.now() - this.#newsAt > QUIET_MS;
     const fallBack = poll(POLL_MS, () => isBehind() && (this.open || this.sending !== null) && void this.#read());
+    this.#isWatched = true;
     void this.#read();
     return () => {
+      this.#isWatched = false;
       unhear();
       fallBack();
     };
   }
 
-  /** Sends a message, which may replace a turn and all later ones. */
+  /** Sends a message, which may replace the last turn. */
   async say(message: SayRequest): Promise<void> {
     this.sending = message;
     try {
+      if (message.replaces) await this.#checkIsLast(message.replaces);
       await this.#send(message, Intl.DateTimeFormat().resolvedOptions().timeZone);
     } catch (error) {
       this.sending = null;
       throw error;
     }
-    // The live connection normally delivers the turn first; this request covers a lost connection.
-    if (live.state !== "open") await this.#read();
+    // The live connection normally delivers the turn first; this request covers a lost connection, and a conversation that was left.
+    if (live.state !== "open" || !this.#isWatched) await this.#read();
   }
 
   /** Approves or rejects the calls at which the last turn pauses. */
@@ -138,6 +170,14 @@ export class OpenConversation {
   async interrupt(): Promise<void> {
     await post(path`/conversations/${this.id}/interrupt`);
     if (live.state !== "open") await this.#read();
+  }
+
+  /** The node would also drop all later turns, of which this page may not have heard. */
+  async #checkIsLast(turnId: string): Promise<void> {
+    const { history } = await conversations.whole(this.id);
+    if (history.at(-1)?.id === turnId) return;
+    await this.#read();
+    throw new Error("the conversation has continued elsewhere");
   }
 
   async #send(message: SayRequest, time_zone?: string): Promise<void> {

@@ -69,9 +69,15 @@ export class Attachments {
     this.#drop([key]);
   }
 
-  /** Waits until the node has processed all files; throws if one failed. */
-  async settled(): Promise<void> {
-    while (this.isBusy) await new Promise<void>((resolve) => this.#waiting.push(resolve));
+  /** Waits until the node has processed all files; throws if one failed. `signal` ends only the wait. */
+  async settled(signal?: AbortSignal): Promise<void> {
+    while (this.isBusy && !signal?.aborted) {
+      await new Promise<void>((resolve) => {
+        this.#waiting.push(resolve);
+        signal?.addEventListener("abort", () => resolve(), { once: true });
+      });
+    }
+    signal?.throwIfAborted();
     const failed = this.items.find(({ stage }) => stage === "failed");
     if (failed) throw new Error(`${failed.name} cannot be read. Remove this file, then send the question again`);
     if (this.screen) await sendScreenShot(this.screen);

@@ -2,11 +2,11 @@
   import PanelLeft from "@lucide/svelte/icons/panel-left";
   import Plus from "@lucide/svelte/icons/plus";
   import UserPen from "@lucide/svelte/icons/user-pen";
-  import { untrack } from "svelte";
+  import { tick, untrack } from "svelte";
   import { push } from "svelte-spa-router";
   import { ProblemError } from "$lib/api";
   import { conversations, OpenConversation } from "$lib/chat/conversations.svelte";
-  import { forgetDraft, keepDraft, readDraft } from "$lib/chat/drafts";
+  import { filesOfDraft, keepDraft, moveDraft, readDraft } from "$lib/chat/drafts";
   import { modelChoices } from "$lib/chat/models";
   import { isFinal } from "$lib/chat/turns";
   import { Attachments } from "$lib/documents/attachments.svelte";
@@ -39,13 +39,17 @@
 
   const conversation = $derived(params?.id == null ? null : fresh?.id === params.id ? fresh : new OpenConversation(params.id));
   const summary = $derived(conversations.items.find((item) => item.id === conversation?.id));
+  const lastTurnId = $derived(conversation?.turns.at(-1)?.id);
   const title = $derived(summary?.title || "New conversation");
   /** The virtual server and the language model that the next new conversation uses. */
   let forNew = $state<ConversationPatch>({});
   const chosen = $derived(conversation ? summary : forNew);
   /** Settles when the node has stored the last choice. A question must not overtake that choice. */
   let choiceStored: Promise<unknown> = Promise.resolve();
-  const attachments = new Attachments();
+  const draftKey = $derived(conversation?.id ?? NEW);
+  const attachments = $derived(filesOfDraft(draftKey, () => new Attachments()));
+  /** Aborted when the person leaves the conversation. */
+  let visit = new AbortController();
   const listening = new Listening(heard, speechStarted);
   /** The spoken question whose answer is read out, and the turn before it. */
   let askedAloud = $state.raw<{ words: string; after?: string } | null>(null);
@@ -67,15 +71,16 @@
     if (conversation?.deleted) redirect("/chat");
   });
   $effect(() => {
-    conversation;
+    draftKey;
     listShown = false;
+    visit = new AbortController();
+    return () => visit.abort(new Error("you left the conversation while its files were processed"));
   });
 
   $effect(() => () => {
     isClosed = true;
     listening.stop();
     player.stop();
-    attachments.close();
   });
   $effect(() => {
     const last = conversation?.turns.at(-1);
@@ -108,10 +113,10 @@
 
   /** Whether all attached files have been processed, and the same conversation is still open. */
   async function filesRead(): Promise<boolean> {
-    const id = conversation?.id;
+    const { signal } = visit;
     try {
-      await attachments.settled();
-      if (isClosed || conversation?.id !== id) throw new Error("you left the conversation while its files were processed");
+      await attachments.settled(signal);
+      signal.throwIfAborted();
       return true;
     } catch (error) {
       toasts.failed("Message not sent", error);
@@ -121,6 +126,7 @@
 
   async function say(message: SayRequest): Promise<boolean> {
     let target = conversation;
+    const isFirst = !target;
     try {
       if (!target) {
         const model = modelChoices.data?.find(({ name }) => name === forNew.model)?.name;
@@ -132,35 +138,53 @@
       await target.say(message);
       return true;
     } catch (error) {
+      if (target && isFirst && !(await takeBack(target.id))) return true;
       if (target && error instanceof ProblemError && error.code === CONVERSATION_FULL) fullId = target.id;
       else toasts.failed("Message not sent", error);
       return false;
     }
   }
 
+  /** Returns to the empty chat after a first message has failed. False if the message has arrived, and only the response was lost. */
+  async function takeBack(id: string): Promise<boolean> {
+    // If the node does not respond, the conversation stays there. The list leaves it out while it is empty.
+    if (!(await conversations.removeIfEmpty(id).catch(() => true))) return false;
+    if (!isClosed && draftKey === id) await redirect("/chat");
+    return true;
+  }
+
+  /** Puts an unsent question back into the draft that it came from, unless that has another text. */
+  async function restore(key: string, text: string) {
+    await tick();
+    if (!isClosed && draftKey === key) composer?.restore(text);
+    else if (readDraft(key) === "") keepDraft(key, text);
+  }
+
   /** Opens a new conversation with the unsent message, the tools and the model of a full one. */
   async function continueInNew(id: string) {
-    keepDraft(NEW, [readDraft(NEW), readDraft(id)].filter(Boolean).join("\n\n"));
-    forgetDraft(id);
+    moveDraft(id, NEW);
     forNew = { virtual_server: summary?.virtual_server, model: summary?.model };
     await push("/chat");
   }
 
-  /** Sends a question with the attached files. An edited question keeps its own files. */
-  async function sayWithFiles(text: string, replaces?: string, client?: SayRequest["client"]): Promise<boolean> {
-    const kept = conversation?.turns.find((turn) => turn.id === replaces)?.attachments ?? [];
-    const ids = new Set([...kept.map(({ id }) => id), ...attachments.ids]);
+  /** Sends a question with the attached files. An edited question keeps its own files, and replaces its turn if that is the last. */
+  async function sayWithFiles(text: string, editedId?: string, client?: SayRequest["client"]): Promise<boolean> {
+    // Another conversation may be open when the node responds.
+    const [key, files] = [draftKey, attachments];
+    const kept = conversation?.turns.find((turn) => turn.id === editedId)?.attachments ?? [];
+    const ids = new Set([...kept.map(({ id }) => id), ...files.ids]);
+    const replaces = editedId === lastTurnId ? editedId : undefined;
     const isSent = await say({ text, attachments: [...ids], replaces, client });
-    if (isSent) attachments.clear();
-    // A new conversation has a new composer, which does not have the text yet.
-    else if (replaces === undefined) composer?.restore(text);
+    if (isSent) files.clear();
+    else if (editedId === undefined) await restore(key, text);
     return isSent;
   }
 
   async function ask(text: string, client?: SayRequest["client"]): Promise<boolean> {
-    const isSent = (await filesRead()) && (await sayWithFiles(text, undefined, client));
-    if (!isSent) composer?.restore(text);
-    return isSent;
+    const key = draftKey;
+    if (await filesRead()) return sayWithFiles(text, undefined, client);
+    await restore(key, text);
+    return false;
   }
 
   function choose(choice: ConversationPatch) {
@@ -188,7 +212,7 @@
 
   async function askAloud(words: string) {
     const is_spoken = voiceSettings.values.answersAloud;
-    const after = conversation?.turns.at(-1)?.id;
+    const after = lastTurnId;
     const interrupts_answer = interruptsAnswer;
     interruptsAnswer = false;
     if ((await ask(words, { is_spoken, interrupts_answer })) && is_spoken) askedAloud = { words: words.trim(), after };
@@ -234,7 +258,8 @@
 </script>
 
 <svelte:head><title>{conversation ? title : "Chat"} · Troupe</title></svelte:head>
-<svelte:window onkeydown={(event) => event.key === "Escape" && (listShown = false)} />
+<!-- The list may have changed in another browser. -->
+<svelte:window onfocus={conversations.read} onkeydown={(event) => event.key === "Escape" && (listShown = false)} />
 <div class="grid h-full grid-cols-[minmax(0,1fr)] lg:grid-cols-[17.5rem_minmax(0,1fr)]">
   <aside
     aria-label="Conversations"
@@ -253,7 +278,7 @@
       <button type="button" class="btn btn-quiet btn-icon" aria-label="Conversations" aria-expanded={listShown} onclick={() => (listShown = !listShown)}>
         <PanelLeft class="size-4" aria-hidden="true" />
       </button>
-      <p class="min-w-0 flex-1 truncate text-sm font-semibold"><bdi>{title}</bdi></p>
+      <p class="min-w-0 flex-1 truncate text-sm font-semibold" dir="auto">{title}</p>
       <a href="#/chat" class="btn btn-quiet btn-icon" aria-label="New conversation"><Plus class="size-4" aria-hidden="true" /></a>
     </header>
     {#if conversation}
@@ -276,8 +301,8 @@
         <AllowedTools tools={summary?.allowed_tools ?? []} onrevoke={(tool) => revoke(id, tool)} />
       </div>
     {/if}
-    {#key conversation?.id ?? NEW}
-      <Composer bind:this={composer} draftKey={conversation?.id ?? NEW} busy={conversation?.open !== undefined || conversation?.sending != null} offersVoice={conversation !== null} {listening} {attachments} onready={filesRead} onsay={sayWithFiles} onstop={stop}>
+    {#key draftKey}
+      <Composer bind:this={composer} {draftKey} {lastTurnId} busy={conversation?.open !== undefined || conversation?.sending != null} offersVoice={conversation !== null} {listening} {attachments} onready={filesRead} onsay={sayWithFiles} onstop={stop}>
         {#snippet choices()}
           <ToolChoice chosen={chosen && (chosen.virtual_server ?? null)} onchoose={(virtual_server) => choose({ virtual_server })} />
           <ModelPicker chosen={chosen && (chosen.model ?? null)} onchoose={(model) => choose({ model })} />

@@ -19,6 +19,7 @@
   let {
     draftKey,
     busy,
+    lastTurnId,
     offersVoice,
     listening,
     attachments,
@@ -29,13 +30,15 @@
   }: {
     draftKey: string;
     busy: boolean;
+    /** Only this turn can be replaced. */
+    lastTurnId?: string;
     /** Whether administrators install missing speech models here. The empty chat has its own offer. */
     offersVoice: boolean;
     listening: Listening;
     attachments: Attachments;
     onready: () => Promise<boolean>;
-    /** Sends a text, which may replace a turn. */
-    onsay: (text: string, replaces?: string) => Promise<boolean>;
+    /** Sends a text, which may be the edited question of a turn. */
+    onsay: (text: string, editedId?: string) => Promise<boolean>;
     onstop: () => Promise<void>;
     /** The choice of tools and model, below the text. */
     choices: Snippet;
@@ -59,7 +62,7 @@
     if (matchMedia("(hover: hover)").matches && !document.querySelector(":popover-open")) area.focus();
   });
 
-  /** Opens a question for editing. Sending it replaces the turn. */
+  /** Opens a question for editing. Sending it replaces the turn, if that is still the last. */
   export function edit(turnId: string, question: string) {
     editing = { turnId, draft: editing?.draft ?? text };
     text = question;
@@ -103,7 +106,7 @@
 
   function keydown(event: KeyboardEvent) {
     if (event.key === "Escape" && editing) return stopEditing();
-    if (event.key !== "Enter" || event.shiftKey || event.isComposing) return;
+    if (event.key !== "Enter" || event.shiftKey) return;
     event.preventDefault();
     send();
   }
@@ -120,7 +123,8 @@
   <div class="bg-surface border-line-strong focus-within:border-accent mx-auto max-w-3xl rounded-2xl border p-2 shadow-sm">
     {#if editing}
       <p class="text-muted flex items-center gap-2 px-2 pb-1 text-xs">
-        <Pencil class="size-3.5" aria-hidden="true" />Editing question. The new answer replaces the old one.
+        <Pencil class="size-3.5 shrink-0" aria-hidden="true" />
+        <span role="status">{editing.turnId === lastTurnId ? "Editing question. The new answer replaces the old one." : "The conversation has continued. This is sent as a new question."}</span>
         <button type="button" class="btn btn-quiet btn-small ml-auto" onclick={stopEditing}>Cancel</button>
       </p>
     {/if}
@@ -131,6 +135,7 @@
         bind:this={area}
         bind:value={text}
         rows="1"
+        dir="auto"
         class="placeholder:text-faint field-sizing-content max-h-56 min-h-9 flex-1 resize-none bg-transparent py-1.5 leading-relaxed outline-none"
         placeholder="Ask a question"
         aria-label="Message"

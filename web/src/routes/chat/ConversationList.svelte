@@ -39,13 +39,16 @@
   /** Conversations whose texts match. Until the node responds, the list shows matching titles. */
   const texts = new Resource<FoundConversation[]>();
   const wanted = $derived(search.trim());
+  /** A conversation is created before its first message, which may never arrive. */
+  const begun = $derived(conversations.items.filter((item) => item.title !== "" || item.turns > 0 || item.id === current));
   const byTitle = $derived(conversations.items.filter((item) => item.title.toLowerCase().includes(wanted.toLowerCase())));
   const today = $derived(new Date(now()).setHours(0, 0, 0, 0));
-  const groups = $derived<Group<FoundConversation>[]>(wanted === "" ? groupsOf(conversations.items, today) : [{ name: "Search results", items: texts.data ?? byTitle }]);
+  const groups = $derived<Group<FoundConversation>[]>(wanted === "" ? groupsOf(begun, today) : [{ name: "Search results", items: texts.data ?? byTitle }]);
   const isEmpty = $derived(groups.every(({ items }) => items.length === 0));
 
   $effect(() => {
     const text = wanted;
+    conversations.items; // each change of the list may change the results
     if (text === "") return texts.clear();
     const later = setTimeout(() => void texts.load((signal) => conversations.search(text, signal)), SEARCH_AFTER_MS);
     return () => clearTimeout(later);
@@ -117,6 +120,7 @@
                 <input
                   class="field"
                   aria-label="Conversation title"
+                  dir="auto"
                   maxlength="200"
                   bind:value={title}
                   {@attach focusAndSelect}
@@ -128,9 +132,9 @@
               <a href="#/chat/{item.id}" aria-current={item.id === current ? "page" : undefined} class="min-w-0 flex-1 rounded-lg px-3 py-2">
                 <span class="flex items-center gap-1.5 text-sm font-medium">
                   {#if item.pinned}<Pin class="text-accent size-3 shrink-0" aria-label="Pinned" />{/if}
-                  <span class="truncate"><bdi>{item.title || "New conversation"}</bdi></span>
+                  <span class="truncate" dir="auto">{item.title || "New conversation"}</span>
                 </span>
-                {#if item.excerpt}<span class="text-muted line-clamp-2 text-xs break-words"><bdi>{item.excerpt}</bdi></span>{/if}
+                {#if item.excerpt}<span class="text-muted line-clamp-2 text-xs break-words" dir="auto">{item.excerpt}</span>{/if}
                 <span class={["block text-xs", item.id === current ? "text-muted" : "text-faint"]}>{moment(item.updated_at)}</span>
               </a>
               <div class="pr-1 opacity-0 group-focus-within:opacity-100 group-hover:opacity-100 pointer-coarse:opacity-100">
