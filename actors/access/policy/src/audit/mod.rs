@@ -57,7 +57,7 @@ pub use erase::PastUsers;
 pub use error::AuditError;
 pub use messages::{AuditHandle, AuditMessage, NewAuditEvent};
 pub use record::ChainHead;
-pub use removed_servers::server_removals_since;
+pub use removed_servers::{chain_begins_at, server_removals_since};
 pub use restore::{AuditedRecords, BY_RESTORE};
 pub use withdrawals::Withdrawals;
 

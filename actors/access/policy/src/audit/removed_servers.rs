@@ -9,6 +9,16 @@ use ulid::Ulid;
 
 use super::chain::trees;
 
+/// The time of the chain's first record. What was removed before is unknown. Blocks.
+///
+/// # Errors
+/// When the store cannot read.
+pub fn chain_begins_at(store: &Store) -> Result<Option<Timestamp>, StoreError> {
+    let (records, _) = trees(store);
+    let first = records.scan_prefix("").next().transpose()?;
+    Ok(first.map(|(_, record)| record.common.at))
+}
+
 /// The time of the last removal of each server that was removed since then. Reads the chain from that time on, and blocks.
 ///
 /// # Errors

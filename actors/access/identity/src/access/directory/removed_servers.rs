@@ -1,22 +1,27 @@
 //! Takes a removed server out of the rules, the groups and the default, so that a later server of its name inherits nothing.
 //!
 //! That is a second write, which a node may die before, and which release 0.6 does not make. The audit log has the time of each
-//! removal, and so tells the rules that were left behind from those that were written in advance.
+//! removal, and so tells the rules that were left behind from those that were written in advance. A rule that is older than the log
+//! counts as left behind.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use troupe_policy::Policy;
-use troupe_policy::audit::server_removals_since;
+use troupe_policy::audit::{chain_begins_at, server_removals_since};
 use troupe_protocol::access::{AccessRule, RuleEffect, RuleId};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
-use troupe_runtime::{AskError, acting, blocking};
+use troupe_runtime::{AskError, acting, blocking, clock};
 use troupe_store::{RecordBatch, StoreError};
 
 use super::DirectoryMessage;
 use super::state::UserDirectory;
 use super::storage::DirectoryTrees;
 use crate::access::{AccessActor, AccessError, AccessHandle};
+
+/// A rule is a little older than its own entry, which may be the log's first.
+const ENTRY_DELAY_MAX: Duration = Duration::from_secs(60);
 
 impl UserDirectory {
     /// The allow rules that name a removed server, without it; `None` for a rule that names nothing else. Patterns stay.
@@ -55,6 +60,12 @@ impl DirectoryTrees {
             return Ok(Vec::new());
         };
         let mut removals = server_removals_since(self.store(), *since)?;
+        let logged_from = chain_begins_at(self.store())?.unwrap_or_else(clock::now);
+        for name in oldest_rules.keys() {
+            removals
+                .entry((*name).to_owned())
+                .or_insert(logged_from.minus(ENTRY_DELAY_MAX));
+        }
         removals.retain(|name, at| oldest_rules.get(name.as_str()).is_some_and(|oldest| oldest <= at));
         Ok(removals.into_iter().collect())
     }

@@ -56,6 +56,21 @@ async fn an_unfinished_removal_loses_its_allow_rules_once() {
 }
 
 #[tokio::test]
+async fn a_rule_for_an_unknown_server_ends_if_it_is_older_than_the_audit_log() {
+    for (log_begins_after_s, expected) in [(1, vec!["wiki"]), (3_600, vec![])] {
+        let folder = tempfile::tempdir().unwrap();
+        let (access, first, root, _) = started(folder.path()).await;
+        allow(&access, &first.unwrap().principal(), &["wiki"]).await;
+        let first_entry_at = clock::now().plus(Duration::from_secs(log_begins_after_s));
+        note_removal(access.trees.directory.store(), "other", first_entry_at).await;
+
+        access.finish_removals().await.unwrap();
+        assert_eq!(Vec::from_iter(allowed(&access)), expected);
+        let _ = root.shutdown().await;
+    }
+}
+
+#[tokio::test]
 async fn the_default_that_a_restore_writes_first_closes_a_server_without_any_rule() {
     let folder = tempfile::tempdir().unwrap();
     let (access, first, root, _) = started(folder.path()).await;
