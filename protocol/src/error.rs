@@ -251,7 +251,7 @@ codes! {
         "The call has not ended yet, and continues without its caller.",
         "Get the result with the ID in the error message, or repeat the call with the same arguments. A repeat runs the tool again only if one of your clients has received the outcome, the outcome has expired, or the tool is read-only and the result is out of date.";
     CallOutcomeUnknown = 3021, 502, "outcome unknown",
-        "The node that ran the call failed after the call was sent. The call may or may not have taken effect.",
+        "The node that ran the call failed, or lost the other nodes, after the call was sent. The call may or may not have taken effect.",
         "Check at the server whether the call took effect before you repeat it.";
     TooManyLongCalls = 3022, 429, "too many long calls",
         "The caller or the cluster has reached the limit of long calls. The call was not made.",

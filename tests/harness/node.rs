@@ -40,6 +40,8 @@ pub struct Node {
     /// Whether the last start may have created a cluster.
     is_founding: bool,
     folder: TempDir,
+    /// On a disk: a node that cannot see the writes of its servers keeps them to itself.
+    working_directory: TempDir,
 }
 
 impl Node {

@@ -10,6 +10,7 @@ import os
 import sqlite3
 import sys
 import threading
+from contextlib import closing
 from pathlib import Path
 
 SAVE_AFTER_S = 1.5
@@ -33,6 +34,12 @@ class Lines:
     def notes(self):
         lines = FILE.read_bytes().split(b"\n") if FILE.exists() else []
         return [line.decode() for line in lines if line and not line.startswith(b"#")]
+
+    def fill(self, files, bytes_each):
+        """Adds a line that is no note, and cannot be compressed, to so many files. The first has the notes."""
+        for number in range(files):
+            with (HOME / f"padding-{number}" if number else FILE).open("ab") as file:
+                file.write(b"#" + os.urandom(bytes_each - 2).replace(b"\n", b" ") + b"\n")
 
 
 class Late(Lines):
@@ -72,6 +79,25 @@ class Wal(Lines):
         return [note for (note,) in self.database.execute("SELECT note FROM notes")]
 
 
+class Database(Lines):
+    """Opens its database for each call, as the reference server for SQLite does."""
+
+    def run(self, statement, values=()):
+        with closing(sqlite3.connect(FILE.with_suffix(".db"), isolation_level=None)) as database:
+            database.execute("CREATE TABLE IF NOT EXISTS notes (note TEXT, padding BLOB)")
+            return database.execute(statement, values).fetchall()
+
+    def add(self, note):
+        self.run("INSERT INTO notes VALUES (?, NULL)", [note])
+
+    def notes(self):
+        return [note for (note,) in self.run("SELECT note FROM notes WHERE note IS NOT NULL")]
+
+    def fill(self, _, bytes_each):
+        rows = "WITH RECURSIVE rows (n) AS (VALUES (1) UNION ALL SELECT n + 1 FROM rows WHERE n < ?)"
+        self.run(f"{rows} INSERT INTO notes SELECT NULL, randomblob(1000) FROM rows", [bytes_each // 1024])
+
+
 class Nothing(Lines):
     """Has no files."""
 
@@ -82,7 +108,7 @@ class Nothing(Lines):
         return []
 
 
-store = {"lines": Lines, "late": Late, "wal": Wal, "nothing": Nothing}[sys.argv[1]]()
+store = {"lines": Lines, "late": Late, "wal": Wal, "database": Database, "nothing": Nothing}[sys.argv[1]]()
 
 
 def add(note):
@@ -106,10 +132,7 @@ def release():
 
 
 def fill(files, bytes_each):
-    """Adds a line that is no note, and cannot be compressed, to so many files. The first has the notes."""
-    for number in range(files):
-        with (HOME / f"padding-{number}" if number else FILE).open("ab") as file:
-            file.write(b"#" + os.urandom(bytes_each - 2).replace(b"\n", b" ") + b"\n")
+    store.fill(files, bytes_each)
 
 
 def read():

@@ -23,7 +23,7 @@ def call(tool, arguments):
     if tool == "load":
         importlib.import_module(arguments["module"])
     if tool == "save_later":
-        threading.Timer(1.5, save, [tool]).start()
+        threading.Timer(arguments.get("seconds", 1.5), save, [tool]).start()
     if tool == "look" or arguments.get("save"):
         save(tool)
     return {"content": [{"type": "text", "text": "done"}]}

@@ -157,9 +157,9 @@ warning_codes! {
     SecretsKeyAbsent = "secrets_key_absent",
         "The node cannot read secrets, because it has not received their current key.";
     ServerBound = "server_bound",
-        "A server cannot fail over, because it has local files, or its home folder is too large to copy.";
+        "A server cannot fail over, because it has local files, its home folder is too large to copy, or no other node can run it.";
     ServerCopyOutdated = "server_copy_outdated",
-        "The copy of a server's files is outdated, so the server could lose changes in a failover.";
+        "The copy of a server's files is outdated, so the server would wait for its node after a failure.";
     ServerCrashing = "server_crashing",
         "The process of a server keeps ending, although Troupe has not stopped it.";
     ServerFilesLocal = "server_files_local",

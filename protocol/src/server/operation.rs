@@ -98,6 +98,10 @@ pub struct Operation {
     /// Whether a process keeps nothing that later calls need. It may then move at any time, and run on several nodes.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stateless: bool,
+    /// Whether the files that a command keeps outside its private home folders are only caches or logs, or on a disk that all nodes
+    /// share. They then do not bind it to its node.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub only_caches: bool,
     /// Number of processes of a stateless server, each on another node. Default: 1.
     pub replicas: Option<u32>,
     /// Memory in bytes above which a process is restarted. Default: only the node has a limit.

@@ -22,8 +22,12 @@ pub struct ServerPlacement {
     pub home: Option<String>,
     /// Name of the node that has the server's packages and a copy of its private home folder, and takes over first.
     pub second: Option<String>,
-    /// Time of the latest copy of the private home folder. The copy is renewed only when the folder changes.
+    /// Time of the latest copy of the whole private home folder. The copy is renewed only when the folder changes. The second node also
+    /// has the changes of all calls that were answered since, unless `is_copy_behind` is true.
     pub copied_at: Option<Timestamp>,
+    /// Whether a private home folder may have answered changes that no other node has. It then waits for its node after a failure.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_copy_behind: bool,
     /// Time of the last copy that was made between calls, after a failover from a copy that was made during a call. For seven days,
     /// `troupe server revert-files` brings it back. Absent otherwise.
     pub revertible_to: Option<Timestamp>,
@@ -45,6 +49,11 @@ pub struct DataPath {
     /// Whether the path binds the server although it has a sandbox. False for a path in the private home folder.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub binds_in_sandbox: bool,
+}
+
+impl DataPath {
+    /// What names the working folder of a command. Unlike other paths, it says nothing about who can share a process.
+    pub const WORKING_FOLDER: &str = "option --cwd";
 }
 
 /// Request to make another node the home of a server, and to move its first process there. The shares of its people that wait

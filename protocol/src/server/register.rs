@@ -106,6 +106,9 @@ pub struct NewServer {
     pub on: Option<String>,
     /// Whether a command keeps nothing that later calls need. It may then move at any time, and run on several nodes.
     pub stateless: Option<bool>,
+    /// Whether the files that a command keeps outside its private home folders are only caches or logs, or on a disk that all nodes
+    /// share. They then do not bind it to its node.
+    pub only_caches: Option<bool>,
     /// Number of processes of a stateless command, each on another node: 1 to 64. Default: 1.
     pub replicas: Option<u32>,
     /// Memory in bytes above which a process of a command is restarted: at least 10000000. Default: only the node has a limit.
@@ -235,6 +238,9 @@ pub struct ServerPatch {
     pub on: Option<String>,
     /// Whether a command keeps nothing that later calls need. It may then move at any time, and run on several nodes.
     pub stateless: Option<bool>,
+    /// Whether the files that a command keeps outside its private home folders are only caches or logs, or on a disk that all nodes
+    /// share. They then do not bind it to its node.
+    pub only_caches: Option<bool>,
     /// Number of processes of a stateless command, each on another node: 1 to 64.
     pub replicas: Option<u32>,
     /// Memory in bytes above which a process of a command is restarted: at least 10000000, or 0 for no limit of its own.

@@ -30,6 +30,7 @@ mod server_memory;
 mod server_sessions;
 mod slow_checks;
 mod stalls;
+mod takeovers;
 mod two_nodes;
 mod unknown_outcomes;
 mod visibility;

@@ -8,7 +8,7 @@ use troupe_tests::cluster::servers::{first_answer, try_call};
 use troupe_tests::{Api, Cluster, ClusterOptions, parts};
 
 /// The `PATH` of a node that also has the programs in this folder.
-fn path_with(folder: &Path) -> String {
+pub fn path_with(folder: &Path) -> String {
     format!("{}:{}", folder.display(), std::env::var("PATH").unwrap())
 }
 
@@ -225,7 +225,7 @@ async fn compiled_modules_and_read_only_tools_bind_no_server_but_a_late_or_small
             let bound_by = call("small", "load", json!({ "module": "third", "save": true })).await;
             assert!(bound_by.is_string(), "before the answer");
 
-            call("late", "save_later", json!({})).await;
+            call("late", "save_later", json!({ "seconds": 8 })).await;
             wait_bound(cluster, "late").await;
 
             // The sandbox hides what it has written.

@@ -21,12 +21,11 @@ async fn first_node() -> (Cluster, TempDir) {
 }
 
 /// Adds servers `plain-N`, and servers `boxed-N` that have their name as a note in their private home folder. Returns all names.
-async fn add_servers(cluster: &Cluster, homes: &Path, plain: usize, boxed: usize) -> Vec<String> {
+async fn add_servers(cluster: &Cluster, plain: usize, boxed: usize) -> Vec<String> {
     let node = &cluster.nodes[0];
     let mut names = Vec::new();
     for name in (0..plain).map(|number| format!("plain-{number}")) {
-        node.add_server_with(&name, &["--cwd", homes.to_str().unwrap()], &notes::command(&name))
-            .await;
+        node.add_server(&name, &notes::command(&name)).await;
         names.push(name);
     }
     for name in (0..boxed).map(|number| format!("boxed-{number}")) {
@@ -83,15 +82,12 @@ async fn idle_servers_move_on_request_and_the_others_are_listed() {
         return;
     }
     let (mut cluster, homes) = first_node().await;
-    let servers = add_servers(&cluster, homes.path(), 1, 2).await;
+    let servers = add_servers(&cluster, 1, 2).await;
     let first = &cluster.nodes[0];
     let shop = homes.path().to_str().unwrap();
-    first
-        .add_server_with("named", &["--cwd", shop], &notes::command(shop))
-        .await;
-    first
-        .add_server_with("unseen", &["--cwd", "/dev/shm"], &notes::command("unseen"))
-        .await;
+    first.add_server("named", &notes::command(shop)).await;
+    // The word stands for a container, whose writes Troupe cannot see.
+    first.add_server("unseen", &notes::command("docker")).await;
     first
         .add_server_with(
             "pinned",
@@ -159,15 +155,12 @@ async fn idle_servers_move_on_request_and_the_others_are_listed() {
 #[tokio::test]
 async fn a_server_that_fails_at_its_target_stays_and_the_others_move() {
     let (mut cluster, homes) = first_node().await;
-    add_servers(&cluster, homes.path(), 3, 0).await;
+    add_servers(&cluster, 3, 0).await;
     let script = homes.path().join("local.sh");
     let text = format!(r#"test "${{HOME##*/}}" = node-0 && exec {}"#, notes::PROGRAM);
     std::fs::write(&script, text).unwrap();
     let command = ["sh".to_owned(), script.display().to_string()];
-    let options = ["--cwd", homes.path().to_str().unwrap()];
-    cluster.nodes[0]
-        .add_server_with("local", &options, &command)
-        .await;
+    cluster.nodes[0].add_server("local", &command).await;
     grow(&mut cluster, homes.path(), 2).await;
 
     let printed = cluster.nodes[0].cli(&["node", "rebalance"]).await;
@@ -233,7 +226,7 @@ async fn thirty_servers_spread_over_five_nodes_under_steady_calls() {
         return;
     }
     let (mut cluster, homes) = first_node().await;
-    let servers = add_servers(&cluster, homes.path(), 20, 10).await;
+    let servers = add_servers(&cluster, 20, 10).await;
     let (stop, stopped) = watch::channel(false);
     let api = cluster.nodes[0].api.clone();
     let callers = servers
@@ -262,7 +255,7 @@ async fn a_node_that_is_killed_during_a_rebalance_loses_no_file() {
     // The node that gives the servers, and one that takes some.
     for victim in [0, 2] {
         let (mut cluster, homes) = first_node().await;
-        let servers = add_servers(&cluster, homes.path(), 0, 9).await;
+        let servers = add_servers(&cluster, 0, 9).await;
         grow(&mut cluster, homes.path(), 3).await;
         for server in &servers {
             cluster

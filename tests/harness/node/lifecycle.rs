@@ -146,7 +146,7 @@ impl Node {
         std::fs::create_dir_all(&models).expect("a models folder");
         let mut environment = vec![("TROUPE_MODELS".to_owned(), models.display().to_string())];
         environment.extend(self.options.environment.iter().cloned());
-        let mut working_directory = self.folder.path().to_owned();
+        let mut working_directory = self.working_directory.path().to_owned();
         if self.options.is_service {
             working_directory = self.data();
             std::fs::create_dir_all(&working_directory).expect("a data folder");

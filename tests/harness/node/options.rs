@@ -107,6 +107,13 @@ impl NodeOptions {
             has_given_key: false,
             is_founding: false,
             folder,
+            working_directory: folder_on_disk(),
         }
     }
+}
+
+/// Beside the test's own program, since temporary folders may be in memory.
+fn folder_on_disk() -> tempfile::TempDir {
+    let program = std::env::current_exe().expect("the test's program");
+    tempfile::tempdir_in(program.parent().expect("its folder")).expect("a working directory")
 }

@@ -82,7 +82,7 @@ pub(super) struct SnapshotPart {
     pub(super) vote: Vote,
     /// Where in the file the bytes belong.
     pub(super) offset: u64,
-    #[serde(with = "bytes_as_bytes")]
+    #[serde(with = "troupe_protocol::wire::as_bytes")]
     pub(super) bytes: Vec<u8>,
 }
 
@@ -179,19 +179,6 @@ impl ShortLogId {
     fn unpack(self, leader: NodeId) -> LogId {
         let node = self.leader.unwrap_or(RaftNode(leader));
         LogId::new(CommittedLeaderId::new(self.term, node), self.index)
-    }
-}
-
-/// Bytes as bytes, not as a list of numbers.
-mod bytes_as_bytes {
-    use serde::{Deserialize, Deserializer, Serializer};
-
-    pub(super) fn serialize<S: Serializer>(bytes: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_bytes(bytes)
-    }
-
-    pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>, D::Error> {
-        <&[u8]>::deserialize(deserializer).map(<[u8]>::to_vec)
     }
 }
 

@@ -44,6 +44,7 @@
         - name: --executable-path
           unless: [--browser, --cdp-endpoint, --extension, --config, PLAYWRIGHT_MCP_BROWSER, PLAYWRIGHT_MCP_EXECUTABLE_PATH]
       program: playwright-mcp
+      cache_folders: [.cache, .config, .local, .pki]
       people:
         switches: [--isolated]
         withheld: [--user-data-dir, --output-dir, PLAYWRIGHT_MCP_USER_DATA_DIR, PLAYWRIGHT_MCP_OUTPUT_DIR]
@@ -109,6 +110,7 @@
         - name: --executablePath
           unless: [--executable-path, -e, --channel,
             --browserUrl, --browser-url, -u, --wsEndpoint, --ws-endpoint, -w, --autoConnect, --auto-connect]
+      cache_folders: [.cache, .config, .local, .pki]
       people:
         switches: [--isolated]
         withheld: [--userDataDir, --user-data-dir]

@@ -3,6 +3,7 @@
 use std::io::{self, Cursor};
 use std::sync::{Arc, LazyLock};
 
+use troupe_outbound::programs::runs_disposable_container;
 use troupe_outbound::runner::{PackageRunner, PackageTool};
 use troupe_protocol::server::recipe::InputPermission;
 use troupe_protocol::server::{Package, ServerJson, Transport};
@@ -53,13 +54,13 @@ fn writes_nothing(manifest: &ServerJson) -> bool {
     })
 }
 
-/// Whether a command runs a package, in any version, of which a built-in recipe knows that it keeps no files.
+/// Whether a command is known to keep no files: a package, in any version, of which a built-in recipe says so, or a disposable container.
 pub fn keeps_no_files(transport: &Transport) -> bool {
     let Transport::Stdio { command, args, .. } = transport else {
         return false;
     };
     let Some(runner) = PackageRunner::of(command, args) else {
-        return false;
+        return runs_disposable_container(command, args);
     };
     let [wanted] = runner.packages.as_slice() else {
         return false;
@@ -192,6 +193,15 @@ mod tests {
             ("uvx mcp-server-sqlite", false),
             ("npx -y @modelcontextprotocol/server-filesystem", false),
             ("npx @playwright/mcp", false),
+            ("docker run -i --rm -e TOKEN mcp/time", true),
+            ("docker run -i mcp/memory", false),
+            ("docker run -i --rm=false mcp/memory", false),
+            ("docker run --rm -iv notes:/data mcp/memory", false),
+            (
+                "podman run --rm --mount=type=volume,target=/data mcp/memory",
+                false,
+            ),
+            ("docker exec -i notes server --rm", false),
         ] {
             let mut words = line.split(' ').map(str::to_owned);
             let transport = Transport::Stdio {

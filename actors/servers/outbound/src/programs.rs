@@ -46,6 +46,19 @@ pub fn container_tool(command: &str, args: &[String]) -> Option<&'static str> {
     programs.find_map(|word| CONTAINER_TOOLS.into_iter().find(|tool| is_program(word, tool)))
 }
 
+/// Whether a command line runs a container that keeps nothing: it has `--rm`, and no mount.
+pub fn runs_disposable_container(command: &str, args: &[String]) -> bool {
+    let words = || args.iter().flat_map(|arg| arg.split_whitespace());
+    let mounts = |word: &str| match word.strip_prefix("--") {
+        Some(option) => option.starts_with("volume") || option.starts_with("mount"),
+        None => word.starts_with('-') && word.contains('v'),
+    };
+    container_tool(command, args).is_some()
+        && words().any(|word| word == "run")
+        && words().any(|word| matches!(word, "--rm" | "--rm=true"))
+        && !words().any(mounts)
+}
+
 /// Whether the installation gets a server's variable of this name.
 pub fn is_for_installation(name: &str) -> bool {
     let name = name.to_ascii_uppercase();

@@ -23,7 +23,8 @@ use troupe_runtime::Deadline;
 use troupe_store::replicated::{Conflict, WRITE_TIMEOUT};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, retry_on_conflict};
 
-use crate::copies::state::CopyState;
+use crate::copies::state::{AnswerRecord, CopyState, VersionCounter};
+use crate::copies::watch::FolderWatcher;
 use crate::error::PlacementError;
 use crate::memory::UsageLedger;
 use crate::needs::{HomesInUse, ServerRequirements};
@@ -51,7 +52,7 @@ pub struct PlacementDependencies {
     pub move_back_after: Duration,
     /// The largest private home folder that is copied.
     pub home_bytes_max: u64,
-    /// Whether a built-in recipe knows that a command keeps no files.
+    /// Whether a command is known to keep no files.
     pub keeps_no_files: fn(&Transport) -> bool,
 }
 
@@ -67,7 +68,9 @@ pub(crate) struct PlacementContext {
     pub wanted_shares: Mutex<BTreeSet<PlacementUnit>>,
     pub share_wanted: Notify,
     pub balance_note: Mutex<Option<BalanceNote>>,
+    pub takeover_notes: Mutex<Option<TakeoverNotes>>,
     pub usage: Mutex<UsageLedger>,
+    pub watcher: Arc<FolderWatcher>,
 }
 
 /// The last note on the balance. Cached, because it takes a request to each node.
@@ -75,6 +78,15 @@ pub(crate) struct BalanceNote {
     pub epoch: Epoch,
     pub made_at: Instant,
     pub note: Option<Warning>,
+}
+
+/// The last warnings about servers that no other node can run. Cached for the same reason.
+pub(crate) struct TakeoverNotes {
+    /// The servers that were asked about.
+    pub servers: Vec<(ServerName, u64)>,
+    pub epoch: Epoch,
+    pub made_at: Instant,
+    pub warnings: Vec<Warning>,
 }
 
 impl std::ops::Deref for PlacementContext {
@@ -91,6 +103,13 @@ pub(crate) struct LocalServer {
     /// Shared while homes are read, and exclusive while they are replaced or removed.
     pub folders: tokio::sync::RwLock<()>,
     pub copy_state: Mutex<Arc<CopyState>>,
+    pub versions: Arc<VersionCounter>,
+    /// Held while the completeness in its record is read for an answer, or changed.
+    pub answer_record: tokio::sync::Mutex<AnswerRecord>,
+    /// Since when answers have not waited for copies. Its record says that the copy is behind.
+    pub gave_up_at: Mutex<Option<Instant>>,
+    /// On the second node: held while the newest versions are changed.
+    pub keeping: Arc<tokio::sync::Mutex<()>>,
     /// The [`Placement::since`] for which this node has claimed the files, and the homes among them.
     pub claimed: Mutex<Option<(Timestamp, Option<HomesInUse>)>>,
     pub installed: Mutex<Option<InstalledAhead>>,
@@ -119,7 +138,9 @@ impl PlacementContext {
             wanted_shares: Mutex::default(),
             share_wanted: Notify::new(),
             balance_note: Mutex::default(),
+            takeover_notes: Mutex::default(),
             usage: Mutex::default(),
+            watcher: Arc::default(),
             parts,
         }
     }
@@ -362,6 +383,33 @@ impl PlacementContext {
             }
             _ => false,
         }
+    }
+
+    /// Changes the record of a server's files, or a new one, and decides again if another change comes first.
+    pub async fn change_files(
+        &self,
+        key: &str,
+        change: impl Fn(&mut FilesRecord) -> Result<(), PlacementError>,
+    ) -> Result<(), PlacementError> {
+        retry_on_conflict!({
+            let stored = self.files.get_versioned(key)?;
+            let before = stored
+                .as_ref()
+                .map_or_else(|| FilesRecord::new(self.own), |stored| stored.value.clone());
+            let mut after = before.clone();
+            change(&mut after)?;
+            if after == before {
+                return Ok(());
+            }
+            let mut batch = RecordBatch::default();
+            self.files
+                .guard_into(&mut batch, key, stored.map(|stored| stored.version));
+            self.files.put_into(&mut batch, key, &after)?;
+            self.store
+                .write_records(batch, Deadline::within(WRITE_TIMEOUT))
+                .await
+        })?;
+        Ok(())
     }
 
     /// Replaces the record of a server's files, unless it is no longer `before`. The event is written with it or not at all.

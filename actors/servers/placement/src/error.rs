@@ -59,6 +59,12 @@ pub enum PlacementError {
     Overtaken,
     #[error("its calls leave no pause for a copy")]
     Busy,
+    #[error("its private home folder is larger than upstream.home_bytes_max")]
+    TooLarge,
+    #[error("no second node has its files")]
+    NoSecondNode,
+    #[error("the copy of its files takes too long")]
+    CopyTooSlow,
     #[error("too much changes at once: the copy would pause the server for too long")]
     PauseTooLong,
     #[error(
@@ -111,11 +117,15 @@ impl Coded for PlacementError {
             Self::MoveFailed { .. } | Self::Start(_) => Code::UpstreamUnreachable,
             Self::NothingToRevert(_) => Code::NotFound,
             Self::Blob(error) => error.code(),
-            Self::Busy | Self::PauseTooLong | Self::Changed | Self::Damaged | Self::Io(_) => {
-                Code::StoreUnavailable
-            }
+            Self::Busy
+            | Self::TooLarge
+            | Self::CopyTooSlow
+            | Self::PauseTooLong
+            | Self::Changed
+            | Self::Damaged
+            | Self::Io(_) => Code::StoreUnavailable,
             Self::Overtaken => Code::WriteConflict,
-            Self::NoReport(_) | Self::SnapshotAway(_) => Code::NodeUnreachable,
+            Self::NoReport(_) | Self::NoSecondNode | Self::SnapshotAway(_) => Code::NodeUnreachable,
             Self::Cluster(error) => error.code(),
             Self::Registry(error) => error.code(),
             Self::Write(error) => error.code(),

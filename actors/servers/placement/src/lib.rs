@@ -3,7 +3,7 @@
 //! The unit of placement is a server's first process, or a [share](troupe_protocol::cluster::Share) of the people who have their own
 //! processes and homes. A share gets its placement when its first person calls. Most of this crate treats both alike, as a "server".
 //!
-//! **A server never answers from other files than before, unless an administrator has allowed it or a warning says so.** Two records
+//! **A server never answers from other files than before, unless an administrator has allowed it.** Two records
 //! see to that:
 //! - The server's [`Placement`](troupe_protocol::cluster::Placement), in the membership, says which nodes may run it. The leader
 //!   decides; the target of a planned move carries it out.
@@ -97,8 +97,15 @@ impl PlacementHandle {
     }
 
     /// Where a server runs, and why; `None` unless it is a process with a placement.
-    pub fn describe(&self, name: &ServerName) -> Option<ServerPlacement> {
-        self.0.reporter().describe(name)
+    #[boxed_future]
+    pub async fn describe(&self, name: &ServerName) -> Option<ServerPlacement> {
+        self.0.reporter().describe(name).await
+    }
+
+    /// The servers that no other node can run. Asks the nodes.
+    #[boxed_future]
+    pub async fn takeover_warnings(&self) -> Vec<Warning> {
+        self.0.reporter().takeover_warnings().await
     }
 
     /// Whether the migration is going to give this command `--sharing shared`, or `--as-is` if it separates its callers.
@@ -145,6 +152,7 @@ impl PlacementHandle {
     ) -> Result<ServerPlacement, PlacementError> {
         self.0.mover().move_server(name, request).await?;
         self.describe(name)
+            .await
             .ok_or_else(|| PlacementError::NotPlaced(name.clone()))
     }
 

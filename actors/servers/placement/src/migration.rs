@@ -236,7 +236,7 @@ fn record_for_migration(
         let files = files.get_or_insert_with(|| FilesRecord::new(home));
         files.holder = home;
         files.claims = files.claims.max(1);
-        files.copy = None;
+        files.forget_copy();
         files.scattered_on = others;
     }
     // Only the first write was recorded. The server may have moved since, because that write did not bind it.

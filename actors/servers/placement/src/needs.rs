@@ -1,12 +1,12 @@
 //! What a server's first process, or a share of its people, asks of its nodes, and what its files allow. Pure.
 
 use troupe_outbound::PersonalProcess;
-use troupe_protocol::cluster::{Member, Membership, Placement, PlacementUnit, Share};
+use troupe_protocol::cluster::{ClusterFormat, Member, Membership, Placement, PlacementUnit, Share};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::{DataPath, ServerEntry, Transport};
 use troupe_protocol::time::Timestamp;
 
-use crate::record::{CopyProblem, FilesRecord, key_of};
+use crate::record::{CopyCompleteness, CopyProblem, FilesRecord, key_of};
 
 /// A unit of a server that is a process.
 #[derive(Debug, Clone, PartialEq)]
@@ -18,6 +18,8 @@ pub(crate) struct ServerRequirements {
     pub is_enabled: bool,
     pub on: Option<String>,
     pub is_stateless: bool,
+    /// Whether no file outside its homes binds it.
+    pub only_caches: bool,
     pub replicas: usize,
     pub is_sandboxed: bool,
     pub has_write_path: bool,
@@ -30,6 +32,7 @@ pub(crate) struct ServerRequirements {
     /// Its record, if it has ever had a private home folder.
     pub files: Option<FilesRecord>,
     pub written_on: Option<NodeId>,
+    pub has_unseen_writes: bool,
     pub data_path: DataPath,
     /// Whether the homes of the server's people still lie beside its shared one, although it has shares.
     pub awaits_division: bool,
@@ -48,16 +51,41 @@ pub(crate) enum LocalFiles {
     Named(String),
     #[error("its people use files of that node")]
     Common,
-    #[error("it has written to the disk of that node during a call")]
+    #[error("it has written to the disk of that node")]
     Written,
+    #[error("Troupe cannot see whether it writes files on that node")]
+    Unseen,
     #[error("its private home folder is larger than upstream.home_bytes_max")]
     TooLarge,
+}
+
+impl LocalFiles {
+    /// The reason for a share that its people's own processes have bound.
+    pub fn of_person(&self) -> Option<&'static str> {
+        match self {
+            Self::Written => Some("a process has written outside its home folder"),
+            Self::Unseen => Some("Troupe cannot see whether a process writes outside its home folder"),
+            _ => None,
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum HomesInUse {
     Shared,
     OfEachCaller,
+}
+
+/// Whether the answers of calls wait for a copy of their writes.
+pub(crate) fn has_copies_of_answers(membership: &Membership) -> bool {
+    membership.members.len() > 1 && membership.format() >= ClusterFormat::V7
+}
+
+fn has_working_folder(entry: &ServerEntry) -> bool {
+    matches!(
+        entry.operation.transport,
+        Some(Transport::Stdio { cwd: Some(_), .. })
+    )
 }
 
 impl ServerRequirements {
@@ -73,7 +101,16 @@ impl ServerRequirements {
         let is_undivided = files
             .as_ref()
             .is_some_and(|files| files.has_home() && !files.is_divided);
+        let mut data_path = operation.data_path.clone().unwrap_or_default();
+        // Before format 7, the registry has not recorded that folder.
+        if sandbox.is_none() && has_working_folder(entry) {
+            data_path
+                .named_by
+                .get_or_insert_with(|| DataPath::WORKING_FOLDER.to_owned());
+        }
         Some(Self {
+            only_caches: operation.only_caches,
+            has_unseen_writes: files.as_ref().is_some_and(|files| files.has_unseen_writes),
             awaits_division: operation.has_shares() && sandbox.is_some() && is_undivided,
             uses_common_files: false,
             first_node: None,
@@ -95,7 +132,7 @@ impl ServerRequirements {
             awaits_migration: operation.awaits_migration(),
             stays_with_files: operation.stays_with_files,
             written_on: files.as_ref().and_then(|files| files.written_on),
-            data_path: operation.data_path.clone().unwrap_or_default(),
+            data_path,
             files: files.filter(FilesRecord::has_home),
         })
     }
@@ -118,18 +155,15 @@ impl ServerRequirements {
         let named_by = self.data_path.named_by.as_ref();
         let has_common_path =
             self.follows_data_path() && named_by.is_some_and(|named_by| !is_replaced(named_by));
-        let has_working_folder = matches!(
-            entry.operation.transport,
-            Some(Transport::Stdio { cwd: Some(_), .. })
-        );
         let has_common_files =
-            self.has_write_path || has_common_path || (has_working_folder && !self.is_sandboxed);
+            self.has_write_path || has_common_path || (has_working_folder(entry) && !self.is_sandboxed);
         Self {
             name,
             is_shared: false,
             is_stateless: false,
             replicas: 1,
-            uses_common_files: has_common_files && !self.is_stateless,
+            uses_common_files: has_common_files && !self.is_stateless && !self.only_caches,
+            has_unseen_writes: files.as_ref().is_some_and(|files| files.has_unseen_writes),
             first_node,
             has_write_path: false,
             data_path: DataPath::default(),
@@ -186,12 +220,12 @@ impl ServerRequirements {
 
     /// Whether evidence of writes is still looked for.
     pub fn is_watched(&self) -> bool {
-        !self.is_sandboxed && !self.is_stateless && self.written_on.is_none()
+        !self.is_sandboxed && !self.is_stateless && !self.only_caches && self.written_on.is_none()
     }
 
     /// Its files that no move carries.
     pub fn local_files(&self) -> Option<LocalFiles> {
-        if self.is_stateless {
+        if self.is_stateless || self.only_caches {
             None
         } else if self.uses_common_files {
             Some(LocalFiles::Common)
@@ -203,6 +237,8 @@ impl ServerRequirements {
             Some(LocalFiles::Named(named_by.clone()))
         } else if self.is_sandboxed {
             None
+        } else if self.has_unseen_writes {
+            Some(LocalFiles::Unseen)
         } else {
             self.written_on.map(|_| LocalFiles::Written)
         }
@@ -237,7 +273,7 @@ impl ServerRequirements {
             return self.first_node;
         }
         match self.binding()? {
-            LocalFiles::Named(_) | LocalFiles::Written | LocalFiles::WritePath
+            LocalFiles::Named(_) | LocalFiles::Written | LocalFiles::Unseen | LocalFiles::WritePath
                 if self.follows_data_path() =>
             {
                 self.written_on.or(self.data_path.node)
@@ -273,7 +309,22 @@ impl ServerRequirements {
         if !files.is_restored && membership.drain_when_back.contains(&files.holder) {
             return Some("that node stopped before the files were handed over");
         }
-        let mut nodes = files.copy.iter().flat_map(|copy| &copy.nodes);
-        (!nodes.any(|node| membership.is_alive(*node))).then_some(NO_COPY)
+        if !files
+            .nodes_with_copy()
+            .iter()
+            .any(|node| membership.is_alive(*node))
+        {
+            return Some(NO_COPY);
+        }
+        (!files.is_restored && self.is_copy_behind(membership))
+            .then_some("the copy of its files may lack changes that it has confirmed")
+    }
+
+    /// Whether its copy may lack an answered write. Release 0.6 does not keep track of that.
+    pub fn is_copy_behind(&self, membership: &Membership) -> bool {
+        let is_incomplete = |files: &FilesRecord| files.completeness != CopyCompleteness::Complete;
+        self.is_carried()
+            && self.files.as_ref().is_some_and(is_incomplete)
+            && membership.format() >= ClusterFormat::V7
     }
 }

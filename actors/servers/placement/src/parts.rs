@@ -2,10 +2,12 @@
 
 use crate::context::PlacementContext;
 use crate::home::acquire::FilesAcquirer;
+use crate::home::answers::AnswerGuard;
 use crate::home::backup::HomeBackups;
 use crate::home::copy::HomeCopier;
 use crate::home::erase::HomeEraser;
 use crate::home::handover::HomeHandover;
+use crate::home::newest::VersionKeeper;
 use crate::home::revert::HomeReverter;
 use crate::home::transfer::CopyStore;
 use crate::home::whole_archives::WholeArchives;
@@ -18,6 +20,14 @@ use crate::wire::PeerRequester;
 impl PlacementContext {
     pub fn acquirer(&self) -> FilesAcquirer<'_> {
         FilesAcquirer { context: self }
+    }
+
+    pub fn answers(&self) -> AnswerGuard<'_> {
+        AnswerGuard { context: self }
+    }
+
+    pub fn keeper(&self) -> VersionKeeper<'_> {
+        VersionKeeper { context: self }
     }
 
     pub fn backups(&self) -> HomeBackups<'_> {

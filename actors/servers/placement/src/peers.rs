@@ -21,7 +21,7 @@ use crate::error::PlacementError;
 use crate::home::share_snapshots;
 use crate::plan::NodeReport;
 use crate::rebalance::facts;
-use crate::wire::{METHOD, PlacementRequest, json};
+use crate::wire::{KEEP_NEWEST, METHOD, PlacementRequest, json};
 use checks::ServerChecks;
 
 const REASON_CHARS_MAX: usize = 200;
@@ -43,6 +43,17 @@ pub(crate) fn serve(shared: &Arc<PlacementContext>) {
         })
     };
     shared.cluster.serve_bytes(METHOD, Arc::new(answer));
+    let weak = Arc::downgrade(shared);
+    shared
+        .cluster
+        .serve(KEEP_NEWEST, move |(AsJson((unit, version)), enclosed), _| {
+            let shared = weak.upgrade();
+            async move {
+                let shared = shared.ok_or_else(ServiceError::stopping)?;
+                let kept = shared.keeper().keep(&unit, version, enclosed).await;
+                kept.map_err(|error| ServiceError::new(error.code(), error.to_string()))
+            }
+        });
 }
 
 /// Answers the requests of other nodes.
@@ -82,6 +93,9 @@ impl PeerResponder<'_> {
                 self.context.wanted_shares.lock().insert(share);
                 self.context.share_wanted.notify_one();
                 json(&())
+            }
+            PlacementRequest::CloseNewest(unit, files) => {
+                json(&self.context.keeper().close(&unit, &files).await?)
             }
             PlacementRequest::Snapshot(share, at) => {
                 json(&share_snapshots::copy_of_snapshot(self.context, &share, at).await?)
@@ -138,7 +152,7 @@ impl PeerResponder<'_> {
                         .map(|reason| shortened(reason, REASON_CHARS_MAX)),
                     is_started,
                     is_idle: match name.share {
-                        Some(_) => !is_started && !findings.may_hide_files_of_people,
+                        Some(_) => !is_started,
                         None => self.context.upstreams.local_servers().is_idle_here(name),
                     },
                     has_home_folder: findings.has_home_folder,

@@ -18,6 +18,7 @@ use troupe_runtime::Ticker;
 use crate::context::{InstalledAhead, PlacementContext};
 use crate::error::PlacementError;
 use crate::home::divide::divide_homes;
+use crate::home::publish::PublishTime;
 use resting::RestingShares;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -179,7 +180,12 @@ impl LocalReconciler<'_> {
         self.context.acquirer().acquire(name).await?;
         divide_homes(self.context, name).await?;
         self.context.upstreams.local_servers().check_writes(name).await;
-        self.context.copier().publish_copy(name).await
+        self.context.acquirer().forget_declared_caches(name).await?;
+        self.context
+            .copier()
+            .publish_copy(name, PublishTime::WhenDue)
+            .await?;
+        self.context.answers().recover(name).await
     }
 
     /// Installs a server's packages before they are needed.

@@ -48,9 +48,9 @@ pub fn homes_of(store: &Store, removed: &SoftDeleted) -> Vec<FilesRecord> {
 pub struct FilesRecord {
     /// The node whose private home folders count, from the first claim on.
     pub(crate) holder: NodeId,
-    /// Each claim changes it, so that a delayed claim of another node fails.
+    /// Each claim raises it, so that a delayed claim of another node fails.
     pub(crate) claims: u64,
-    /// The node to whose disk a process without a sandbox has written during a call, or to which a server was moved without its files.
+    /// The node to whose disk a process without a sandbox has written since a call, or to which a server was moved without its files.
     pub(crate) written_on: Option<NodeId>,
     /// Whether the copy comes from a backup, and replaces the holder's files.
     pub(crate) is_restored: bool,
@@ -72,6 +72,60 @@ pub struct FilesRecord {
     /// For a share: the number of its people's homes.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub(crate) home_count: u32,
+    /// Whether `written_on` is set only because Troupe cannot see the writes there. From format 7 on, as the next two are.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_unseen_writes: bool,
+    #[serde(default, skip_serializing_if = "CopyCompleteness::is_unknown")]
+    pub(crate) completeness: CopyCompleteness,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) newer_versions: Option<NewerVersions>,
+}
+
+/// Whether a unit's copy, with its newer versions, has every write that a call has answered.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum CopyCompleteness {
+    /// Calls were answered on a single node, or before format 7.
+    #[default]
+    Unknown,
+    Complete,
+    /// The time makes each such record differ from those before, so that a delayed write of `Complete` fails.
+    BehindSince(Timestamp),
+}
+
+impl CopyCompleteness {
+    fn is_unknown(&self) -> bool {
+        *self == Self::Unknown
+    }
+
+    pub fn is_behind(self) -> bool {
+        matches!(self, Self::BehindSince(_))
+    }
+}
+
+/// The node that has the copy, and the versions of homes that are newer than it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct NewerVersions {
+    pub node: NodeId,
+    /// The copy replaces the versions up to this one.
+    pub after: VersionNumber,
+}
+
+/// Orders the versions of a unit's homes.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct VersionNumber {
+    pub claim: u64,
+    pub within_claim: u64,
+}
+
+impl VersionNumber {
+    /// Precedes all versions of this claim, and follows those of earlier ones.
+    pub fn start_of(claim: u64) -> Self {
+        Self {
+            claim,
+            within_claim: 0,
+        }
+    }
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
@@ -144,7 +198,38 @@ impl FilesRecord {
             scattered_on: Vec::new(),
             is_divided: false,
             home_count: 0,
+            has_unseen_writes: false,
+            completeness: CopyCompleteness::Unknown,
+            newer_versions: None,
         }
+    }
+
+    /// A claim is at least its time, so that it also exceeds those of a record that was removed.
+    pub(crate) fn next_claim(&self, now: Timestamp) -> u64 {
+        (self.claims + 1).max(now.unix_ms().unsigned_abs())
+    }
+
+    /// For homes that no copy has been made of.
+    pub(crate) fn forget_copy(&mut self) {
+        self.copy = None;
+        self.revertible = None;
+        self.newer_versions = None;
+        self.completeness = CopyCompleteness::Unknown;
+    }
+
+    /// The nodes from which a failover can get the newest copy.
+    pub(crate) fn nodes_with_copy(&self) -> &[NodeId] {
+        match (&self.newer_versions, &self.copy) {
+            (Some(newer), _) => std::slice::from_ref(&newer.node),
+            (None, Some(copy)) => &copy.nodes,
+            (None, None) => &[],
+        }
+    }
+
+    /// Whether a call may answer once this node has its changes: a failover then either has them, or waits for the holder.
+    pub(crate) fn is_content_with(&self, node: NodeId) -> bool {
+        let is_there = self.newer_versions.is_some_and(|newer| newer.node == node);
+        self.completeness.is_behind() || (self.completeness == CopyCompleteness::Complete && is_there)
     }
 
     /// The size of the latest copy.

@@ -1,6 +1,7 @@
-//! What people see of placements. `shares` has the warnings about a server's people.
+//! What people see of placements. `shares` has the warnings about a server's people, and `takeover` asks the other nodes.
 
 mod shares;
+mod takeover;
 
 use std::collections::BTreeMap;
 
@@ -20,8 +21,11 @@ pub(crate) struct PlacementReporter<'a> {
 }
 
 impl PlacementReporter<'_> {
-    pub fn describe(self, name: &ServerName) -> Option<ServerPlacement> {
+    pub async fn describe(self, name: &ServerName) -> Option<ServerPlacement> {
         let (needs, placement) = self.context.placed(&PlacementUnit::first(name)).ok()?;
+        let on_failure = self.on_failure(&needs, &placement).await;
+        let membership = self.context.cluster.membership();
+        let is_alone = membership.members.len() == 1;
         let name_of = |node| self.context.cluster.name_of(node);
         let shares = self.context.shares_of(name);
         let mut people: BTreeMap<String, u32> = BTreeMap::new();
@@ -48,8 +52,17 @@ impl PlacementReporter<'_> {
             second: placement.second.map(name_of),
             copied_at: copies.max(),
             revertible_to: records.filter_map(|files| files.revertible_to()).min(),
-            on_failure: Some(self.on_failure(&needs, &placement)),
-            bound_by: needs.binding().map(|files| files.to_string()),
+            is_copy_behind: !is_alone
+                && shares
+                    .iter()
+                    .chain([&needs])
+                    .any(|unit| unit.is_copy_behind(&membership)),
+            on_failure: Some(on_failure),
+            // On a single Mac, that would be said of each command.
+            bound_by: needs
+                .binding()
+                .filter(|files| !is_alone || *files != LocalFiles::Unseen)
+                .map(|files| files.to_string()),
             moving_to: placement.moving.as_ref().map(|moving| name_of(moving.to)),
         })
     }
@@ -61,22 +74,35 @@ impl PlacementReporter<'_> {
         (needs.is_carried() && copy.nodes.contains(&second)).then_some(copy.taken_at)
     }
 
-    fn on_failure(self, needs: &ServerRequirements, placement: &Placement) -> String {
+    async fn on_failure(self, needs: &ServerRequirements, placement: &Placement) -> String {
         let node = self.context.cluster.name_of(placement.nodes[0]);
         if placement.distinct_nodes().len() > 1 {
             return "If one of these nodes fails, the others take its calls.".to_owned();
         }
+        let membership = self.context.cluster.membership();
         if let Some(files) = needs.binding() {
             return format!("It stays there, and its calls fail while {node} is away: {files}.");
         }
-        if !has_choice_of_nodes(needs, &self.context.cluster.membership()) {
+        if !has_choice_of_nodes(needs, &membership) {
             return format!("Its calls fail while {node} is away, because there is no other node for it.");
+        }
+        let checks = self.check_takeovers(&[(needs.clone(), placement.nodes[0])]).await;
+        if let Some(check) = checks.iter().find(|check| !check.is_possible) {
+            return format!(
+                "Its calls fail while {node} is away, because {}.",
+                check.obstacle()
+            );
+        }
+        if needs.is_copy_behind(&membership) {
+            return format!(
+                "Its calls fail while {node} is away, until the copy of its private home folder has caught up."
+            );
         }
         let takeover = format!("If {node} fails, another node that can run it takes over");
         if needs.is_carried() {
-            format!("{takeover}, with the latest copy of its private home folder.")
+            format!("{takeover}, with the files of its private home folder.")
         } else if self.context.watches_writes(needs) && needs.stays_with_files {
-            format!("{takeover}, unless a tool has written to the disk of {node} by then.")
+            format!("{takeover}, unless the server has written to the disk of {node} by then.")
         } else {
             format!("{takeover}.")
         }
@@ -134,7 +160,8 @@ impl PlacementReporter<'_> {
         let first = placement.nodes[0];
         let node = self.context.cluster.name_of(first);
         let move_server = |lead: &str| {
-            let advice = format!("{lead}run `troupe server move {name} NODE --leave-files`");
+            let target = self.target_of(needs, placement, membership);
+            let advice = format!("{lead}run `troupe server move {name} {target} --leave-files`");
             Remedy::new(RemedyAction::OpenServer, "Move server", advice)
         };
         if let Some(files) = &placement.stays {
@@ -200,6 +227,15 @@ impl PlacementReporter<'_> {
         )
     }
 
+    /// The node for the advice to move a unit: its second one, or else any that it may run on.
+    fn target_of(self, needs: &ServerRequirements, placement: &Placement, membership: &Membership) -> String {
+        let others = membership
+            .eligible()
+            .filter(|member| needs.allows(member, membership) && !placement.runs_on(member.id));
+        let target = others.min_by_key(|member| placement.second != Some(member.id));
+        target.map_or_else(|| "NODE".to_owned(), |member| member.name.to_string())
+    }
+
     fn warning_on_files(
         self,
         needs: &ServerRequirements,
@@ -227,7 +263,9 @@ impl PlacementReporter<'_> {
                 );
             }
             Some(CopyProblem::Failing(reason)) => {
-                let text = format!("the copy of the server's files is outdated: {reason}");
+                let text = format!(
+                    "the copy of the server's files is outdated, so its calls would fail while {node} is away: {reason}"
+                );
                 let remedy = Remedy::new(
                     RemedyAction::OpenNode,
                     "Check nodes",
@@ -237,7 +275,7 @@ impl PlacementReporter<'_> {
                     Warning::new(
                         WarningCode::ServerCopyOutdated,
                         WarningScope::Server,
-                        format!("{name} could lose changes"),
+                        format!("The copy of {name} is behind"),
                         text,
                     )
                     .with_remedy(remedy),
@@ -257,7 +295,7 @@ impl PlacementReporter<'_> {
             let reason =
                 format!("{name} cannot leave {node}, so its calls fail while that node is away: {reason}");
             let remedy = choose_placement(format!(
-                "to keep it there, run `troupe server set {name} --on {node}`"
+                "to keep it there, run `troupe server set {name} --on {node}`; if these files are only caches, set --only-caches"
             ));
             return Some(
                 Warning::new(

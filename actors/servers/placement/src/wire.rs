@@ -18,13 +18,17 @@ use troupe_runtime::Deadline;
 use troupe_store::BlobId;
 
 use crate::error::PlacementError;
+use crate::home::newest::{EnclosedBlob, NewestVersion};
 use crate::needs::ServerRequirements;
 use crate::plan::NodeReport;
 use crate::rebalance::facts::LocalFacts;
-use crate::record::HomeCopy;
+use crate::record::{FilesRecord, HomeCopy};
 
 /// The response depends on the variant of the request, so each variant has a function here that names its type.
 pub(crate) const METHOD: &str = "server_placement";
+/// Has the second node store the newest version of a home, with some of its blobs. From format 7 on.
+pub(crate) const KEEP_NEWEST: Rpc<(AsJson<(PlacementUnit, NewestVersion)>, Vec<EnclosedBlob>), ()> =
+    Rpc::new("home_version");
 const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
 /// So that the reports fit into one message.
 const REPORTS_AT_ONCE_MAX: usize = 200;
@@ -56,6 +60,8 @@ pub(crate) enum PlacementRequest {
     Snapshot(PlacementUnit, Timestamp),
     /// Has the holder of a share bring back its homes of the first time, and keep the replaced ones under the second.
     RestoreSnapshot(PlacementUnit, Timestamp, Timestamp),
+    /// A [`HomeCopy`] of this record's copy with its newer versions. The node accepts no further ones of that claim.
+    CloseNewest(PlacementUnit, Box<FilesRecord>),
 }
 
 pub(crate) fn json(value: &impl Serialize) -> Result<Bytes, PlacementError> {
@@ -94,6 +100,34 @@ impl PeerRequester<'_> {
         copy: HomeCopy,
     ) -> Result<(), PlacementError> {
         self.ask(node, PlacementRequest::Keep(server.clone(), copy)).await
+    }
+
+    pub async fn keep_newest_at(
+        self,
+        node: NodeId,
+        server: &PlacementUnit,
+        version: NewestVersion,
+        enclosed: Vec<EnclosedBlob>,
+    ) -> Result<(), PlacementError> {
+        let request = (AsJson((server.clone(), version)), enclosed);
+        let deadline = Deadline::within(WORK_TIMEOUT);
+        Ok(self
+            .cluster
+            .ask_node(node, KEEP_NEWEST, &request, deadline)
+            .await?)
+    }
+
+    pub async fn close_newest_at(
+        self,
+        node: NodeId,
+        server: &PlacementUnit,
+        files: &FilesRecord,
+    ) -> Result<HomeCopy, PlacementError> {
+        self.ask(
+            node,
+            PlacementRequest::CloseNewest(server.clone(), Box::new(files.clone())),
+        )
+        .await
     }
 
     pub async fn revert_at(self, node: NodeId, server: &PlacementUnit) -> Result<(), PlacementError> {

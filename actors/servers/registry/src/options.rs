@@ -25,6 +25,7 @@ pub(crate) fn of_new(new: &NewServer) -> ServerPatch {
         generation: new.generation,
         idle_stop_ms: new.idle_stop_ms,
         stateless: new.stateless,
+        only_caches: new.only_caches,
         replicas: new.replicas,
         memory_bytes_max: new.memory_bytes_max,
         token_audience: new.token_audience.clone(),

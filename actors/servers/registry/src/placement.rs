@@ -17,6 +17,7 @@ const MEMORY_BYTES_MIN: u64 = 10_000_000;
 pub(crate) struct PlacementSettings {
     on: Option<String>,
     stateless: Option<bool>,
+    only_caches: Option<bool>,
     replicas: Option<u32>,
     memory_bytes_max: Option<u64>,
     generation: Option<McpGeneration>,
@@ -27,6 +28,7 @@ impl PlacementSettings {
         Self {
             on: patch.on.clone(),
             stateless: patch.stateless,
+            only_caches: patch.only_caches,
             replicas: patch.replicas,
             memory_bytes_max: patch.memory_bytes_max,
             generation: patch.generation,
@@ -39,6 +41,8 @@ impl PlacementSettings {
             Some("on")
         } else if self.stateless == Some(true) {
             Some("stateless")
+        } else if self.only_caches == Some(true) {
+            Some("only_caches")
         } else if self.memory_bytes_max.is_some_and(|bytes| bytes > 0) {
             Some("memory_bytes_max")
         } else {
@@ -69,6 +73,9 @@ impl PlacementSettings {
         }
         if let Some(stateless) = self.stateless {
             operation.stateless = stateless;
+        }
+        if let Some(only_caches) = self.only_caches {
+            operation.only_caches = only_caches;
         }
         if let Some(count) = self.replicas {
             if !(1..=REPLICAS_MAX).contains(&count) {
@@ -147,6 +154,7 @@ pub(crate) fn follow_transport(operation: &mut Operation, stored: Option<&Operat
     if !operation.is_process() {
         operation.on = None;
         operation.stateless = false;
+        operation.only_caches = false;
         operation.replicas = None;
         operation.memory_bytes_max = None;
         operation

@@ -129,6 +129,7 @@ impl RegistryDraft {
             idle_stop_ms: operation.idle_stop_ms,
             on: operation.on,
             stateless: operation.stateless.then_some(true),
+            only_caches: operation.only_caches.then_some(true),
             replicas: operation.replicas,
             memory_bytes_max: operation.memory_bytes_max,
             origin: operation

@@ -50,6 +50,11 @@ impl BlobBatch {
         self.written.contains_key(id) || self.service.is_on_disk(id)
     }
 
+    /// The number of blobs that this node did not have.
+    pub fn new_count(&self) -> usize {
+        self.written.len()
+    }
+
     /// Makes all blobs durable. They stay while the pins are held.
     ///
     /// # Errors

@@ -77,7 +77,8 @@ async fn kills(
     let fixture = fixture_arguments(Transport::Stdio, Era::Legacy);
     let first = cluster.first()?;
     for server in 0..PLACED_SERVERS {
-        let server = json!({ "name": placed(server), "command": program, "args": fixture });
+        let server =
+            json!({ "name": placed(server), "command": program, "args": fixture, "only_caches": true });
         first.register(&server).await?;
     }
     first

@@ -453,6 +453,7 @@ impl AddArgs {
             idle_stop_ms: self.process.idle_stop,
             sandbox: self.process.sandbox.change(client),
             stateless: self.placement.is_stateless(),
+            only_caches: self.placement.only_caches,
             on: self.placement.on,
             replicas: self.placement.replicas,
             memory_bytes_max: self.placement.memory,

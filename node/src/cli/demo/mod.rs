@@ -122,6 +122,8 @@ async fn add_servers(admin: &Client, examples: &Examples) -> Result<(), CliError
             "command": program.to_string_lossy(),
             // The people of the demo work on the same orders.
             "sharing": "shared",
+            // They keep no files, and so fail over also where Troupe sees no writes.
+            "only_caches": true,
             "args": [server::COMMAND, server.name],
         });
         admin.post(&["servers"], &new).await?;

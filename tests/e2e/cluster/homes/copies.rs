@@ -45,7 +45,7 @@ async fn person(node: &Node, name: &str) -> Notebook {
     Notebook::at(&node.api.with_key(made["key"].as_str()), SERVER)
 }
 
-/// Kills the server's node, and returns the text of the failover's event.
+/// Kills the server's node, and returns the text of the failover's event. That is a warning if its copy was made during a call.
 async fn fail_over(cluster: &mut Cluster, holder: usize, notebook: &Notebook) -> String {
     let event_before = cluster.latest_event().await;
     cluster.kill(holder).await;
@@ -53,8 +53,13 @@ async fn fail_over(cluster: &mut Cluster, holder: usize, notebook: &Notebook) ->
     let event = cluster
         .wait_server_event(SERVER, &event_before, FROM_A_COPY)
         .await;
-    assert_eq!(event["severity"], "warning", "{event}");
-    event["text"].to_string()
+    let text = event["text"].to_string();
+    assert_eq!(
+        event["severity"] == "warning",
+        text.contains("during a call"),
+        "{event}"
+    );
+    text
 }
 
 fn files_of_all_nodes(cluster: &Cluster, folder: &str, word: &str) -> Vec<PathBuf> {

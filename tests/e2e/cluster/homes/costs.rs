@@ -2,24 +2,28 @@
 //!
 //! `make bench-homes` builds that release as this program is built, and names it in `TROUPE_RELEASED`.
 
-use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
+use serde_json::{Value, json};
 use troupe_tests::cluster::SETTLED_WITHIN;
+use troupe_tests::cluster::servers::try_call;
 use troupe_tests::network::isolated;
 use troupe_tests::report::figure;
 use troupe_tests::{Api, Cluster, ClusterOptions, binary};
 
+use super::keepers::Programs;
+use super::kills::write_through_kills;
 use super::notebook::{self, Notebook, copied_at, wait_copy};
 use super::run::LOSS_MAX;
 
 const SERVER: &str = "notes";
 const MB: u64 = 1_000_000;
 const WRITE_PAUSE: Duration = Duration::from_millis(50);
-/// The longest call may take so many times the release's, because a maximum varies between runs.
-const SLOWDOWN_MAX: u32 = 2;
+/// As long as a regular copy waits for a moment between calls.
+const CALL_BESIDE_SLOW_MAX: Duration = Duration::from_secs(1);
+const CALLS_TIMED: usize = 41;
 
 fn released() -> PathBuf {
     let path = std::env::var_os("TROUPE_RELEASED").expect("TROUPE_RELEASED names the released program");
@@ -28,7 +32,7 @@ fn released() -> PathBuf {
 
 /// Two nodes, and a server with a small home that has a copy.
 struct Bench {
-    _cluster: Cluster,
+    cluster: Cluster,
     /// At the server's node.
     api: Api,
     notebook: Notebook,
@@ -39,20 +43,23 @@ struct Bench {
 struct Writes {
     longest_call: Duration,
     oldest_copy: Duration,
-    copies: BTreeSet<Timestamp>,
 }
 
 impl Bench {
     async fn start(program: PathBuf) -> Self {
-        let command = notebook::command(&["lines"]).expect("a sandbox and Python");
-        let cluster = ClusterOptions::default().program(program).start(2).await;
+        Self::start_with(ClusterOptions::default().program(program), "lines").await
+    }
+
+    async fn start_with(options: ClusterOptions, store: &str) -> Self {
+        let command = notebook::command(&[store]).expect("a sandbox and Python");
+        let cluster = options.start(2).await;
         cluster.nodes[0]
             .add_server_with(SERVER, &["--sandbox"], &command)
             .await;
         let api = cluster.nodes[cluster.node_of(SERVER).await].api.clone();
         let notebook = Notebook::at(&api, SERVER);
         let bench = Self {
-            _cluster: cluster,
+            cluster,
             api,
             notebook,
         };
@@ -62,72 +69,114 @@ impl Bench {
 
     async fn add_copied(&self) {
         let since = Timestamp::now();
-        self.notebook.add("a line").await;
+        self.notebook.add(&since.to_string()).await;
         wait_copy(&self.api, SERVER, since, SETTLED_WITHIN).await;
     }
 
-    /// Appends lines for so long, and then until a copy is from `copied_since` or later.
-    async fn write(&self, at_least: Duration, copied_since: Timestamp) -> Writes {
+    /// Appends lines for so long.
+    async fn write(&self, duration: Duration) -> Writes {
         let began = Instant::now();
         let mut writes = Writes::default();
-        while began.elapsed() < at_least || writes.copies.last() < Some(&copied_since) {
-            assert!(began.elapsed() < SETTLED_WITHIN, "no copy was made");
+        while began.elapsed() < duration {
             let asked = Instant::now();
             self.notebook.add("a line").await;
             writes.longest_call = writes.longest_call.max(asked.elapsed());
             let copied_at = copied_at(&self.api, SERVER).await.expect("a copy");
             let age = Timestamp::now().duration_since(copied_at).unsigned_abs();
             writes.oldest_copy = writes.oldest_copy.max(age);
-            writes.copies.insert(copied_at);
             tokio::time::sleep(WRITE_PAUSE).await;
         }
         writes
     }
 }
 
-/// Reports the longest calls, and returns whether this program's keeps its limit.
-fn compare_calls(case: &str, own: &Writes, released: &Writes) -> bool {
-    let limit = released.longest_call * SLOWDOWN_MAX;
-    let describe = |writes: &Writes| {
-        format!(
-            "{:.2?} in {} copies",
-            writes.longest_call,
-            writes.copies.len() - 1
-        )
-    };
+/// The medians of a writing and a reading call.
+async fn call_times(
+    program: PathBuf,
+    store: &str,
+    files: u64,
+    bytes: u64,
+    round_trip: Duration,
+) -> [Duration; 2] {
+    let mut options = ClusterOptions::default().program(program);
+    if !round_trip.is_zero() {
+        options = options.round_trip(round_trip);
+    }
+    let bench = Bench::start_with(options, store).await;
+    bench.notebook.fill(files, bytes).await;
+    // The disk is still busy with the first copy otherwise.
+    rustix::fs::sync();
+    let is_complete = |placement: &Value| placement["is_copy_behind"].is_null();
+    let mut pairs = Vec::new();
+    while pairs.len() < CALLS_TIMED {
+        bench
+            .cluster
+            .wait_placement(SERVER, "complete", is_complete)
+            .await;
+        let mut pair = Vec::new();
+        for (tool, arguments) in [("add", json!({ "note": "a line" })), ("release", json!({}))] {
+            tokio::time::sleep(WRITE_PAUSE).await;
+            let asked = Instant::now();
+            try_call(&bench.api, SERVER, tool, &arguments).await.unwrap();
+            pair.push(asked.elapsed());
+        }
+        // A call whose copy is behind has not waited for it.
+        if is_complete(&bench.cluster.wait_placement(SERVER, "placed", |_| true).await) {
+            pairs.push(pair);
+        }
+    }
+    [0, 1].map(|call| {
+        pairs.sort_by_key(|pair| pair[call]);
+        pairs[CALLS_TIMED / 2][call]
+    })
+}
+
+async fn compare_call_times(case: &str, store: &str, files: u64, bytes: u64, aim: Option<Duration>) {
+    for round_trip in [Duration::ZERO, Duration::from_millis(40)] {
+        let released = call_times(released(), store, files, bytes, round_trip).await;
+        let own = call_times(binary::path().to_owned(), store, files, bytes, round_trip).await;
+        let aims = [aim.map(|aim| aim + 2 * round_trip), None];
+        for (index, call) in ["writing", "reading"].into_iter().enumerate() {
+            let gain = own[index].saturating_sub(released[index]);
+            figure(
+                &format!("a {call} call with {case}, {round_trip:?} between the nodes"),
+                format!("{gain:.1?} more than the release's {:.1?}", released[index]),
+                aims[index].map_or_else(|| "none".to_owned(), |aim| format!("{aim:?}")),
+            );
+        }
+    }
+}
+
+#[tokio::test]
+#[ignore = "benchmark: make bench-homes"]
+async fn what_calls_wait_with_a_small_home() {
+    compare_call_times("a file of 1 MB", "lines", 1, MB, Some(Duration::from_millis(25))).await;
+}
+
+#[tokio::test]
+#[ignore = "benchmark: make bench-homes"]
+async fn what_calls_wait_with_many_files() {
+    let aim = Some(Duration::from_millis(100));
+    compare_call_times("200 MB in 4,000 files", "lines", 4_000, 200 * MB, aim).await;
+}
+
+#[tokio::test]
+#[ignore = "benchmark: make bench-homes"]
+async fn what_calls_wait_with_a_large_database() {
+    compare_call_times("a SQLite file of 200 MB", "database", 1, 200 * MB, None).await;
+}
+
+#[tokio::test]
+#[ignore = "benchmark: make bench-homes"]
+async fn the_release_loses_answered_writes_in_kills() {
+    let programs = Programs::find().expect("a sandbox, and the real servers");
+    let outcome = write_through_kills(ClusterOptions::default().program(released()), &programs, 1, 3).await;
     figure(
-        &format!("longest call {case}"),
-        format!("{}; released: {}", describe(own), describe(released)),
-        format!("{limit:.2?}"),
+        "answered writes of the release in 3 kills",
+        format!("{outcome:?}"),
+        "some lost",
     );
-    own.longest_call <= limit
-}
-
-/// From the growth of the home on, so that its first copy counts, too.
-async fn writes_to_large_home(program: PathBuf, files: u64) -> Writes {
-    let bench = Bench::start(program).await;
-    bench.notebook.fill(files, 200 * MB).await;
-    // A copy may begin between the end of the call and the arrival of its answer.
-    let filled_at = Timestamp::now() - Duration::from_millis(100);
-    bench.write(Duration::from_secs(20), filled_at).await
-}
-
-async fn compare_large_homes(files: u64, case: &str) {
-    let released = writes_to_large_home(released(), files).await;
-    let own = writes_to_large_home(binary::path().to_owned(), files).await;
-    assert!(compare_calls(case, &own, &released));
-}
-
-#[tokio::test]
-#[ignore = "benchmark: make bench-homes"]
-async fn callers_hardly_wait_for_the_copy_of_a_large_file() {
-    compare_large_homes(1, "with 200 MB in the file that is written").await;
-}
-
-#[tokio::test]
-#[ignore = "benchmark: make bench-homes"]
-async fn callers_hardly_wait_for_the_copy_of_many_files() {
-    compare_large_homes(4_000, "with 200 MB in 4,000 files").await;
+    assert!(outcome.lost > 0, "the test of kills would not notice a loss");
 }
 
 /// All traffic in the test's own network, with headers, heartbeats and the test's requests.
@@ -166,7 +215,7 @@ fn a_new_line_sends_little() {
 async fn writes_during_slow_call(program: PathBuf) -> Writes {
     let bench = Bench::start(program).await;
     let slow = bench.notebook.add_slowly("slow", None).await;
-    let writes = bench.write(Duration::from_secs(50), Timestamp::UNIX_EPOCH).await;
+    let writes = bench.write(Duration::from_secs(50)).await;
     bench.notebook.release().await;
     slow.succeeds().await;
     writes
@@ -180,11 +229,18 @@ async fn a_slow_call_holds_up_neither_callers_nor_copies() {
         writes_during_slow_call(binary::path().to_owned()),
         writes_during_slow_call(released())
     );
-    let keeps_limit = compare_calls("during a call of 50 s", &own, &released);
+    figure(
+        "longest call during a call of 50 s",
+        format!(
+            "{:.2?}; released: {:.2?}",
+            own.longest_call, released.longest_call
+        ),
+        format!("{CALL_BESIDE_SLOW_MAX:?}"),
+    );
     figure(
         "oldest copy during a call of 50 s",
         format!("{:.1?}; released: {:.1?}", own.oldest_copy, released.oldest_copy),
         format!("{LOSS_MAX:?}"),
     );
-    assert!(keeps_limit && own.oldest_copy <= LOSS_MAX);
+    assert!(own.longest_call < CALL_BESIDE_SLOW_MAX && own.oldest_copy <= LOSS_MAX);
 }

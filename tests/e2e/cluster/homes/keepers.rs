@@ -71,8 +71,22 @@ impl Keeper {
         Notebook::at(api, self.name())
     }
 
+    /// Comes before a caller's first note.
+    pub async fn prepare(self, api: &Api) {
+        if self == Self::Sqlite {
+            let table = json!({ "query": "CREATE TABLE IF NOT EXISTS notes (name TEXT)" });
+            first_answer(api, self.name(), "create_table", &table).await;
+        }
+        self.read(api).await;
+    }
+
     /// Stores a note, and panics unless the server acknowledges it.
     pub async fn write(self, api: &Api, number: u32) {
+        let answer = self.try_write(api, number).await;
+        assert!(answer.is_ok(), "note {number} to {}: {answer:?}", self.name());
+    }
+
+    pub async fn try_write(self, api: &Api, number: u32) -> Result<(), String> {
         let note = note(number);
         let (tool, arguments, acknowledged) = match self {
             Self::Memory => {
@@ -87,11 +101,11 @@ impl Keeper {
                 let file = json!({ "path": note, "content": note });
                 ("write_file", file, "Successfully wrote")
             }
-            _ => return self.notebook(api).add(&note).await,
+            _ => ("add", json!({ "note": note }), ""),
         };
-        let answer = try_call(api, self.name(), tool, &arguments).await;
-        let is_acknowledged = answer.as_ref().is_ok_and(|text| text.contains(acknowledged));
-        assert!(is_acknowledged, "{note} to {}: {answer:?}", self.name());
+        let text = try_call(api, self.name(), tool, &arguments).await?;
+        assert!(text.contains(acknowledged), "{note} to {}: {text}", self.name());
+        Ok(())
     }
 
     /// The numbers of the notes in the server's first answer.
@@ -152,13 +166,27 @@ impl Programs {
         add_shared(node, keeper, options, &line).await;
     }
 
-    pub async fn register(&self, node: &Node) {
-        let with_packages = [
+    fn with_packages(&self) -> [&str; 4] {
+        [
             "--allow-read",
-            self.npm_packages.as_str(),
+            &self.npm_packages,
             "--allow-read",
             parts::node_js(),
-        ];
+        ]
+    }
+
+    /// Only the memory and SQLite servers.
+    pub async fn register_for_each_person(&self, node: &Node) {
+        let personal = ["--sandbox", "--sharing", "per_principal"];
+        let with_packages = [&personal[..], &self.with_packages()].concat();
+        node.add_server_with(Keeper::Memory.name(), &with_packages, &self.memory)
+            .await;
+        node.add_server_with(Keeper::Sqlite.name(), &personal, &self.sqlite)
+            .await;
+    }
+
+    pub async fn register(&self, node: &Node) {
+        let with_packages = self.with_packages();
         tokio::join!(
             add_shared(node, Keeper::Memory, &with_packages, &self.memory),
             add_shared(node, Keeper::Sqlite, &["--sandbox"], &self.sqlite),
@@ -172,8 +200,7 @@ impl Programs {
         let file = node.scratch().join("notes.txt").display().to_string();
         self.add_notebook(node, Keeper::Named, &[], &["lines", &file])
             .await;
-        let table = json!({ "query": "CREATE TABLE notes (name TEXT)" });
-        node.call_tool(Keeper::Sqlite.name(), "create_table", table).await;
+        Keeper::Sqlite.prepare(&node.api).await;
     }
 }
 

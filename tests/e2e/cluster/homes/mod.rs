@@ -1,18 +1,21 @@
 //! Servers keep their files, whatever happens to the nodes, in a random order.
 //!
-//! `HOMES_SEED` repeats the choices of a run, and `HOMES_EVENTS` sets the length of the long one.
+//! `HOMES_SEED` repeats the choices of a run, and `HOMES_EVENTS` sets the length of a long one.
 //!
 //! # Layout
 //! - here: the order of the events
 //! - [`run`]: the events, and the model of acknowledged writes
 //! - [`keepers`]: the servers; [`notebook`]: the one with slow calls and late writes
 //! - [`copies`]: copies and backups during slow calls, and without free space; [`costs`]: their benchmark
+//! - [`kills`]: answered writes of several people, under random kills; [`answers`]: calls whose copy cannot be made
 //! - [`renames`]: a file renames such a server
 //! - [`shares`]: the people of a server on several nodes; [`sleeping`]: their benchmark
 
+mod answers;
 mod copies;
 mod costs;
 mod keepers;
+mod kills;
 mod notebook;
 mod renames;
 mod run;

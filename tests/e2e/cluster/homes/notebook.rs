@@ -13,7 +13,7 @@ use troupe_tests::parts::{self, CommandLine};
 use troupe_tests::{Api, eventually};
 
 /// The event of a failover has these words.
-pub const FROM_A_COPY: &str = "from a copy of its files that is";
+pub const FROM_A_COPY: &str = "from a copy of its files that";
 
 /// The command line with these arguments. Nothing if the test has to be skipped on this machine.
 pub fn command(arguments: &[&str]) -> Option<CommandLine> {

@@ -18,7 +18,7 @@ use super::keepers::{Keeper, Programs, note};
 use super::notebook::{FROM_A_COPY, SlowCall, wait_copy};
 
 pub const NODES_MIN: usize = 3;
-/// A kill may cost the writes of so long before it.
+/// A kill may cost what a server has written after its answer, in so long before it.
 pub const LOSS_MAX: Duration = Duration::from_secs(10);
 /// Keeps the number of notes of a long run small.
 const WRITE_PAUSE: Duration = Duration::from_millis(100);
@@ -407,7 +407,7 @@ impl Run {
         self.cluster.nodes[node].wipe();
     }
 
-    /// Kills a node during slow calls. Its keepers have copies, and one more note that the copies most likely lack.
+    /// Kills a node during slow calls, right after a note.
     async fn kill(&mut self) {
         let node = self.any_busy_node().await;
         let witness = self.any_node_but(node);
@@ -443,30 +443,23 @@ impl Run {
                 acknowledge(&mut self.model, &[keeper], slow.note);
             }
         }
-        let mut losers = Vec::new();
         for keeper in hit {
-            // What the late one has lost may be in no file.
-            if self.accept_loss(keeper, &kill).await && keeper != Keeper::Late {
-                losers.push(keeper);
-            }
+            self.accept_late_loss(keeper, &kill).await;
         }
         self.check().await;
         self.write().await;
         self.cluster.nodes[node].start_again().await;
-        for keeper in losers {
-            self.wait_set_aside(keeper, node, &kill).await;
-        }
     }
 
-    /// Takes the notes that a kill may cost out of the model, if the keeper lacks them. Returns whether it lacks any.
-    async fn accept_loss(&mut self, keeper: Keeper, kill: &Kill) -> bool {
+    /// Takes the notes that the keeper had not saved when it answered out of the model, if it lacks them.
+    async fn accept_late_loss(&mut self, keeper: Keeper, kill: &Kill) {
         let found = keeper.read(&self.any_api()).await;
         let event: Value = self
             .cluster
             .wait_server_event(keeper.name(), &kill.event_before, FROM_A_COPY)
             .await;
-        assert_eq!(event["severity"], "warning", "{event}");
         let names_revert = event["text"].to_string().contains("troupe server revert-files");
+        assert_eq!(event["severity"] == "warning", names_revert, "{event}");
         assert!(names_revert || !Keeper::SLOW.contains(&keeper), "{event}");
         let notes = self.model.entry(keeper).or_default();
         let lost: Vec<u32> = notes
@@ -477,28 +470,11 @@ impl Run {
         for note in &lost {
             let age = kill.at - notes.remove(note).unwrap();
             assert!(
-                age <= LOSS_MAX && *note >= kill.first_uncopied,
+                keeper == Keeper::Late && age <= LOSS_MAX && *note >= kill.first_uncopied,
                 "{keeper:?} lost note {note}, written {age:?} before the kill; it has {found:?}"
             );
         }
         self.record(format!("{keeper:?} lost {lost:?}: {}", event["text"]));
-        !lost.is_empty()
-    }
-
-    async fn wait_set_aside(&self, keeper: Keeper, node: usize, kill: &Kill) {
-        self.cluster
-            .wait_server_event(keeper.name(), &kill.event_before, "set aside")
-            .await;
-        let folder = self.cluster.nodes[node].data().join("servers/.set-aside");
-        let entries = std::fs::read_dir(&folder).expect("a folder with files that are set aside");
-        let names: Vec<String> = entries
-            .map(|entry| entry.unwrap().file_name().to_string_lossy().into_owned())
-            .collect();
-        let start = format!("{}.", keeper.name());
-        assert!(names.iter().any(|name| name.starts_with(&start)), "{names:?}");
-        self.cluster
-            .wait_warning(node, "files_set_aside", "servers/.set-aside/")
-            .await;
     }
 
     fn backup_file(&self) -> String {

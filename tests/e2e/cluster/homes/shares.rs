@@ -81,19 +81,11 @@ pub async fn wait_spread(node: &Node, people: usize, on_node_max: usize) -> Valu
     .await
 }
 
-async fn wait_copied(cluster: &Cluster, people: &[Person]) {
-    for person in people {
-        let has_name = |node: &usize| {
-            !files_containing(&cluster.nodes[*node].data().join("blobs"), &person.name).is_empty()
-        };
-        let is_sent = async || (cluster.live().into_iter().filter(has_name).count() >= 2).then_some(());
-        eventually(&format!("{} on two nodes", person.name), SETTLED_WITHIN, is_sent).await;
-    }
-    // A compaction begins by having the records name the newest copies.
-    cluster.nodes[cluster.any_live()]
-        .cli(&["node", "compact"])
-        .await
-        .ok();
+async fn wait_copied(cluster: &Cluster) {
+    let is_complete = |placement: &Value| placement["is_copy_behind"].is_null();
+    cluster
+        .wait_placement(SERVER, "with complete copies", is_complete)
+        .await;
 }
 
 #[tokio::test]
@@ -194,7 +186,7 @@ async fn a_rebalance_moves_people_with_processes_and_a_killed_node_interrupts_on
                 .ok();
             assert!(moved.contains("of people"), "{moved}");
             wait_spread(&cluster.nodes[1], 9, 5).await;
-            wait_copied(cluster, &people).await;
+            wait_copied(cluster).await;
 
             // The node of the first process, for which the people on other nodes must not wait.
             let mut others = Vec::new();
@@ -334,7 +326,6 @@ async fn people_list_and_call_tools_while_the_first_process_waits_for_its_node()
             cluster
                 .wait_placement(SERVER, "bound", |placement| placement["bound_by"].is_string())
                 .await;
-            wait_copied(cluster, &people).await;
             let first = cluster.node_of(SERVER).await;
             let witness = (first + 1) % 3;
             cluster.kill(first).await;
@@ -416,7 +407,7 @@ async fn a_hundred_people_spread_from_one_node_to_five() {
             let by_node = wait_spread(&cluster.nodes[0], 100, 30).await;
             figure("100 people on five nodes", by_node.to_string(), "30 on a node".to_owned());
 
-            wait_copied(cluster, &people).await;
+            wait_copied(cluster).await;
             cluster.kill(3).await;
             let reading = stream::iter(&people).for_each_concurrent(2, async |person| {
                 let graph = first_answer(&person.at(&cluster.nodes[1]), SERVER, "read_graph", &json!({})).await;

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { placementChange, placementFormOf } from "./form";
 
-const saved = { on: "gpu", stateless: true, replicas: 3, memory_bytes_max: 2 ** 29 };
+const saved = { on: "gpu", stateless: true, only_caches: true, replicas: 3, memory_bytes_max: 2 ** 29 };
 
 test("an unchanged form changes nothing", () => {
   expect(placementChange(placementFormOf())).toEqual({});
@@ -9,9 +9,9 @@ test("an unchanged form changes nothing", () => {
 });
 
 test("a new server gets what was entered", () => {
-  expect(placementChange({ on: " gpu ", stateless: true, replicas: 3, memoryMb: 536.870912 })).toEqual(saved);
+  expect(placementChange({ on: " gpu ", stateless: true, onlyCaches: true, replicas: 3, memoryMb: 536.870912 })).toEqual(saved);
 });
 
 test("a server that is no longer stateless has one process", () => {
-  expect(placementChange({ on: "", stateless: false, replicas: 3, memoryMb: null }, saved)).toEqual({ on: "", stateless: false, replicas: 1, memory_bytes_max: 0 });
+  expect(placementChange({ on: "", stateless: false, onlyCaches: true, replicas: 3, memoryMb: null }, saved)).toEqual({ on: "", stateless: false, replicas: 1, memory_bytes_max: 0 });
 });

@@ -58,6 +58,7 @@
       ["Stops when idle for", server.operation.idle_stop_ms && duration(server.operation.idle_stop_ms)],
       ["Runs only on", server.operation.on],
       ["Stateless", server.operation.stateless && "yes"],
+      ["Only caches", server.operation.only_caches && "yes"],
       ["Replicas", server.operation.replicas],
       ["Maximum concurrent calls", server.operation.calls_max === undefined ? null : count(server.operation.calls_max)],
       ["Answer within", server.operation.answer_within_ms === undefined ? null : duration(server.operation.answer_within_ms)],

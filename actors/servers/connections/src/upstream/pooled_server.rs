@@ -44,7 +44,7 @@ use crate::upstream::transport::startup::{StartTimeout, Startup};
 use activity::ConnectionActivity;
 use circuit::CircuitBreaker;
 use config::ServerConfig;
-use files::{CallAtProcess, ProcessFiles};
+use files::ProcessFiles;
 use handshake::HandshakeState;
 use lists::{AnnouncedListChanges, ListCache};
 use log_level::LogLevelState;
@@ -556,13 +556,6 @@ impl PooledServer {
         if connection.is_process() && self.config.options.lock().may_save_late {
             self.files.wait_for_late_writes(&self.placement.cluster).await;
         }
-    }
-
-    /// `tool` is `None` for a prompt or resource.
-    async fn begin_call_at_process(&self, tool: Option<&str>) -> CallAtProcess<'_> {
-        self.files
-            .begin_call(tool.is_some_and(|tool| !self.lists.is_read_only(tool)))
-            .await
     }
 
     /// Whether the server has issued a session ID for this connection.

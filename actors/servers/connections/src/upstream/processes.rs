@@ -33,8 +33,32 @@ pub trait HomeManager: Send + Sync + 'static {
     /// reason, which every user may read.
     fn before_start<'a>(&'a self, unit: &'a PlacementUnit) -> BoxFuture<'a, Result<(), String>>;
 
-    /// Records that a process of the unit has written to a disk during a call.
-    fn has_written<'a>(&'a self, unit: &'a PlacementUnit) -> BoxFuture<'a, ()>;
+    /// Records that a process of the unit has files that no move carries. Otherwise, returns the reason.
+    fn has_written<'a>(
+        &'a self,
+        unit: &'a PlacementUnit,
+        evidence: WriteEvidence,
+    ) -> BoxFuture<'a, Result<(), String>>;
+
+    /// Precedes each call of a process in the home whose name ends with `owner`.
+    fn before_call<'a>(&'a self, unit: &'a PlacementUnit, owner: &'a str) -> BoxFuture<'a, ()>;
+
+    /// Returns when no failover can lose what that call has changed in the home. Otherwise, the reason.
+    fn before_answer<'a>(
+        &'a self,
+        unit: &'a PlacementUnit,
+        owner: &'a str,
+        call_began: Instant,
+    ) -> BoxFuture<'a, Result<(), String>>;
+}
+
+/// What is known of a process's files outside its home.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum WriteEvidence {
+    /// It has written there.
+    Seen,
+    /// It may have written there.
+    Unseen,
 }
 
 /// The name of a home is the time of its server's registration, a dash, and its owner.
@@ -76,6 +100,7 @@ impl ProcessesByUnit {
             starts: tokio::sync::RwLock::default(),
             calls_by_home: Mutex::default(),
             watches_writes: AtomicBool::new(false),
+            has_copied_homes: AtomicBool::new(false),
             has_other_callers: AtomicBool::new(false),
             killed_at: Mutex::default(),
         });
@@ -94,6 +119,7 @@ pub struct ServerProcesses {
     /// By the end of the home's name.
     calls_by_home: Mutex<HashMap<String, Weak<RunningCalls>>>,
     watches_writes: AtomicBool,
+    has_copied_homes: AtomicBool,
     /// Whether a caller who is no administrator has called, so that each further process is confined.
     pub(in crate::upstream) has_other_callers: AtomicBool,
     killed_at: Mutex<Option<Instant>>,
@@ -102,17 +128,15 @@ pub struct ServerProcesses {
 impl ServerProcesses {
     pub(in crate::upstream) async fn before_start(&self) -> Result<(), String> {
         drop(self.starts.read().await);
-        let Some(homes) = &self.homes else {
-            return Ok(());
-        };
-        let homes = homes.upgrade().ok_or("the node is stopping")?;
-        homes.before_start(&self.unit).await
+        match self.home_manager()? {
+            Some(homes) => homes.before_start(&self.unit).await,
+            None => Ok(()),
+        }
     }
 
-    pub(in crate::upstream) async fn report_writes(&self) {
-        if let Some(homes) = self.homes.as_ref().and_then(Weak::upgrade) {
-            homes.has_written(&self.unit).await;
-        }
+    pub(in crate::upstream) fn home_manager(&self) -> Result<Option<Arc<dyn HomeManager>>, String> {
+        let upgrade = |homes: &Weak<dyn HomeManager>| homes.upgrade().ok_or("the node is stopping");
+        Ok(self.homes.as_ref().map(upgrade).transpose()?)
     }
 
     /// The calls of the processes that have, or in a sandbox would have, the home whose name ends with `owner`.
@@ -134,7 +158,16 @@ impl ServerProcesses {
         calls.is_some_and(|calls| calls.strong_count() > 0)
     }
 
-    /// Sets whether writes to disks during calls are reported.
+    /// Sets whether the [`HomeManager`] hears of each call in a home.
+    pub fn set_copied_homes(&self, are_copied: bool) {
+        self.has_copied_homes.store(are_copied, Ordering::SeqCst);
+    }
+
+    pub(in crate::upstream) fn has_copied_homes(&self) -> bool {
+        self.has_copied_homes.load(Ordering::SeqCst)
+    }
+
+    /// Sets whether writes to disks are reported.
     pub fn watch_writes(&self, watches: bool) {
         self.watches_writes.store(watches, Ordering::Relaxed);
     }

@@ -8,6 +8,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{self, BufReader, BufWriter, Read, Write};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use sha2::{Digest, Sha256};
 use tar::{EntryType, Header};
@@ -34,6 +35,18 @@ impl HomeEntry {
         }
     }
 
+    /// Whether a write through memory can change what it keeps. SQLite rebuilds its `-shm` file, which readers change too.
+    pub fn may_keep_mapped_data(&self) -> bool {
+        self.metadata.is_file() && !self.path.as_os_str().as_encoded_bytes().ends_with(b"-shm")
+    }
+
+    /// Whether any later change gives it another stamp, if all such changes get at least this time. Writes through memory do not.
+    pub fn is_settled_by(&self, time: SystemTime) -> bool {
+        let seconds = u64::try_from(self.metadata.ctime()).unwrap_or_default();
+        let nanoseconds = u32::try_from(self.metadata.ctime_nsec()).unwrap_or_default();
+        self.metadata.is_dir() || UNIX_EPOCH + Duration::new(seconds, nanoseconds) < time
+    }
+
     /// With its header, so that the limit on bytes bounds the number of entries, too.
     pub fn bytes(&self) -> u64 {
         BLOCK_BYTES.saturating_add(self.content_bytes())
@@ -41,7 +54,7 @@ impl HomeEntry {
 }
 
 /// A number that changes with the entries and their contents. A program can set the time of a modification, but not that of a change.
-pub(crate) fn stamp_of(entries: &[HomeEntry]) -> u64 {
+pub(crate) fn stamp_of<'a>(entries: impl IntoIterator<Item = &'a HomeEntry>) -> u64 {
     let mut hasher = DefaultHasher::new();
     for HomeEntry { path, metadata } in entries {
         (path, metadata.ino(), metadata.mode()).hash(&mut hasher);
@@ -64,16 +77,22 @@ pub(crate) struct HomeListing {
 impl HomeListing {
     /// Lists all homes in `root`.
     pub fn of(root: &Path, bytes_max: u64) -> io::Result<Self> {
-        Self::of_paths(root, names_in(root, Path::new(""))?, bytes_max)
+        Self::of_paths(root, names_in(root, Path::new(""))?, bytes_max, |_| {})
     }
 
     /// Lists one of them.
     pub fn of_home(root: &Path, home: &str, bytes_max: u64) -> io::Result<Self> {
-        Self::of_paths(root, vec![PathBuf::from(home)], bytes_max)
+        Self::of_paths(root, vec![PathBuf::from(home)], bytes_max, |_| {})
     }
 
     /// Lists `USER/home` and what the server wrote in `USER/layer`, but not `USER/tmp`. Sockets and pipes are left out.
-    fn of_paths(root: &Path, mut paths: Vec<PathBuf>, bytes_max: u64) -> io::Result<Self> {
+    /// `before_folder` gets the path of each folder before its entries are read.
+    pub fn of_paths(
+        root: &Path,
+        mut paths: Vec<PathBuf>,
+        bytes_max: u64,
+        before_folder: impl Fn(&Path),
+    ) -> io::Result<Self> {
         let root = fs::canonicalize(root)?;
         let mut entries = Vec::new();
         let mut bytes = 0u64;
@@ -87,6 +106,7 @@ impl HomeListing {
                 continue;
             }
             if metadata.is_dir() {
+                before_folder(&path);
                 paths.extend(names_in(&root, &path)?);
             } else if is_of_package(&path, &metadata) {
                 continue;
@@ -358,7 +378,7 @@ mod tests {
             fs::write(folder.join(file), "text").unwrap();
         }
         for copy in ["lib", "lib/code", "other", "other/code"] {
-            let time = std::time::UNIX_EPOCH + std::time::Duration::new(1, layer::mark(Path::new(copy)));
+            let time = UNIX_EPOCH + Duration::new(1, layer::mark(Path::new(copy)));
             File::open(folder.join(copy)).unwrap().set_modified(time).unwrap();
         }
         let listing = HomeListing::of(&homes, u64::MAX).unwrap();

@@ -6,7 +6,7 @@
 use std::collections::{HashMap, HashSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::os::unix::fs::MetadataExt;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::SystemTime;
 
 use troupe_store::BlobId;
 
@@ -16,8 +16,6 @@ use crate::error::PlacementError;
 
 /// The average size of a run, and the size from which a file is a segment by itself.
 const SEGMENT_BYTES: u64 = 128 * 1024;
-/// Longer than a tick of the clock that gives files their times. Two changes within a tick may give a file the same time.
-pub(crate) const CLOCK_TICK: Duration = Duration::from_millis(11);
 
 /// The chunks of the segments that were read last, by the stamps of their entries.
 #[derive(Default)]
@@ -32,7 +30,7 @@ struct CachedSegment {
 /// A home as it was listed.
 pub(crate) struct HomeScan<'a> {
     pub listing: &'a HomeListing,
-    /// When the listing began.
+    /// Each change after the listing gets at least this time.
     pub listed_at: SystemTime,
     /// The files that a process had mapped into its memory after the listing.
     pub mapped_inodes: &'a HashSet<u64>,
@@ -78,12 +76,9 @@ impl HomeScan<'_> {
     }
 
     /// Whether any change after the listing gives the entry another stamp.
-    fn shows_changes(&self, HomeEntry { metadata, .. }: &HomeEntry) -> bool {
-        let seconds = u64::try_from(metadata.ctime()).unwrap_or_default();
-        let nanoseconds = u32::try_from(metadata.ctime_nsec()).unwrap_or_default();
-        let changed_at = UNIX_EPOCH + Duration::new(seconds, nanoseconds);
-        let is_settled = changed_at + CLOCK_TICK <= self.listed_at;
-        metadata.is_dir() || (is_settled && !self.mapped_inodes.contains(&metadata.ino()))
+    pub fn shows_changes(&self, entry: &HomeEntry) -> bool {
+        let is_mapped = self.mapped_inodes.contains(&entry.metadata.ino()) && entry.may_keep_mapped_data();
+        entry.is_settled_by(self.listed_at) && !is_mapped
     }
 
     /// Whether an equal stamp of a later listing proves that the home is unchanged.
@@ -217,7 +212,7 @@ mod tests {
             self.store.added_bytes = 0;
             let scan = HomeScan {
                 listing,
-                listed_at: SystemTime::now() + CLOCK_TICK,
+                listed_at: SystemTime::now(),
                 mapped_inodes: &self.mapped_inodes,
             };
             scan.chunks(&mut self.cache, &mut self.store).unwrap()

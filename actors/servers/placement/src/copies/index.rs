@@ -10,6 +10,7 @@ use troupe_protocol::time::Timestamp;
 use troupe_store::BlobId;
 
 use super::archive::END;
+use super::chunker::ChunkStore;
 use crate::error::PlacementError;
 
 /// Stored as JSON.
@@ -52,6 +53,16 @@ impl HomeVersions {
         versions.into_iter().flatten().map(|version| version.list.clone())
     }
 
+    /// Adds the versions of a later state of the same home.
+    pub fn merge(&mut self, later: &Self) {
+        if let Some(version) = &later.between_calls {
+            self.add(version.clone(), false);
+        }
+        if let Some(version) = &later.during_call {
+            self.add(version.clone(), true);
+        }
+    }
+
     pub fn add(&mut self, version: HomeVersion, is_during_call: bool) {
         if is_during_call {
             self.during_call = Some(version);
@@ -86,7 +97,7 @@ impl CopyIndex {
     }
 }
 
-pub(crate) fn write_list(chunks: &[BlobId], batch: &mut BlobBatch) -> Result<BlobId, PlacementError> {
+pub(crate) fn write_list(chunks: &[BlobId], batch: &mut impl ChunkStore) -> Result<BlobId, PlacementError> {
     let lines: Vec<&str> = chunks.iter().map(BlobId::as_str).collect();
     Ok(batch.add(lines.join("\n").as_bytes())?)
 }

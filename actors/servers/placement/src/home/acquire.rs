@@ -3,8 +3,6 @@
 use std::path::Path;
 use std::time::Duration;
 
-use futures::future::BoxFuture;
-use troupe_connections::upstream::HomeManager;
 use troupe_protocol::api::Severity;
 use troupe_protocol::cluster::PlacementUnit;
 use troupe_protocol::cluster::{Placement, Share};
@@ -22,8 +20,8 @@ use super::{gather, snapshot};
 use crate::context::PlacementContext;
 use crate::copies::archive;
 use crate::error::PlacementError;
-use crate::needs::{HomesInUse, ServerRequirements};
-use crate::record::{FilesRecord, HomeCopy};
+use crate::needs::{HomesInUse, ServerRequirements, has_copies_of_answers};
+use crate::record::{CopyCompleteness, FilesRecord, HomeCopy, NewerVersions, VersionNumber};
 
 /// How long a start waits for a placement, or for a node that has its files: longer than a failure takes to be noticed.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -35,35 +33,10 @@ const BEGINNINGS_MAX: usize = 8;
 enum HomeSource {
     /// The folder that is there.
     Own,
+    /// A copy with all that the server has answered; with the event of a failover.
+    Complete(HomeCopy, Option<String>),
     /// A copy, or an empty folder; with the event that says how it differs from what the server had.
-    Replaced(Option<HomeCopy>, Option<(Severity, String)>),
-}
-
-impl HomeManager for PlacementContext {
-    fn before_start<'a>(&'a self, server: &'a PlacementUnit) -> BoxFuture<'a, Result<(), String>> {
-        Box::pin(async move {
-            let ready = self.acquirer().wait_until_ready(server).await;
-            ready.map_err(|error| match error {
-                PlacementError::Cluster(error) => self.cluster.describe(&error),
-                error => error.to_string(),
-            })?;
-            snapshot::take_before_changed_package(self, server)
-                .await
-                .map_err(|error| {
-                    format!(
-                        "its package has changed, and its home folder cannot be copied for the undo: {error}"
-                    )
-                })
-        })
-    }
-
-    fn has_written<'a>(&'a self, server: &'a PlacementUnit) -> BoxFuture<'a, ()> {
-        Box::pin(async move {
-            if let Err(error) = self.acquirer().note_writes(server).await {
-                tracing::debug!(%server, %error, "cannot record yet that a server writes to a disk");
-            }
-        })
-    }
+    Different(Option<HomeCopy>, Severity, String),
 }
 
 /// Makes this node the holder of a server's files.
@@ -73,7 +46,7 @@ pub(crate) struct FilesAcquirer<'a> {
 }
 
 impl FilesAcquirer<'_> {
-    async fn wait_until_ready(self, name: &PlacementUnit) -> Result<(), PlacementError> {
+    pub(super) async fn wait_until_ready(self, name: &PlacementUnit) -> Result<(), PlacementError> {
         let mut epochs = self.context.cluster.epochs();
         let patience = Deadline::within(PATIENCE);
         loop {
@@ -130,11 +103,9 @@ impl FilesAcquirer<'_> {
     pub async fn acquire(self, name: &PlacementUnit) -> Result<(), PlacementError> {
         let local = self.context.local(name);
         let is_acquired = |needs: &ServerRequirements, placement: &Placement| {
-            self.context
-                .upstreams
-                .local_servers()
-                .processes(name)
-                .watch_writes(self.context.watches_writes(needs));
+            let processes = self.context.upstreams.local_servers().processes(name);
+            processes.watch_writes(self.context.watches_writes(needs));
+            processes.set_copied_homes(needs.is_carried());
             let is_held = needs
                 .files
                 .as_ref()
@@ -176,6 +147,7 @@ impl FilesAcquirer<'_> {
                 self.acquire_after_late_writes(name, &placement).await?;
             }
             *local.copy_state.lock() = Default::default();
+            *local.gave_up_at.lock() = None;
             self.acquire_home(&needs, &placement).await?;
         } else {
             self.acquire_after_late_writes(name, &placement).await?;
@@ -203,29 +175,36 @@ impl FilesAcquirer<'_> {
         let mut after = before
             .clone()
             .unwrap_or_else(|| FilesRecord::new(self.context.own));
-        let mut event = None;
-        match source {
+        let is_own = matches!(source, HomeSource::Own);
+        let event = match source {
             // The only member claims nothing from others, and so starts even with a full disk.
             HomeSource::Own if after.has_home() && self.context.cluster.membership().members.len() == 1 => {
                 return Ok(());
             }
-            HomeSource::Own => std::fs::create_dir_all(folders.homes())?,
-            HomeSource::Replaced(copy, mut said) => {
-                let advice = self.replace_homes(name, copy, &mut after).await?;
-                if let (Some((_, text)), Some(advice)) = (&mut said, advice) {
-                    *text = format!("{text} {advice}");
-                }
-                if said.is_some() {
-                    self.outdate_long_calls(name).await;
-                }
-                event = said.map(|(severity, text)| (name, severity, text));
+            HomeSource::Own => {
+                std::fs::create_dir_all(folders.homes())?;
+                None
             }
+            HomeSource::Complete(copy, text) => {
+                let advice = self.replace_homes(name, Some(copy), &mut after).await?;
+                text.map(|text| with_advice(Severity::Info, text, advice))
+            }
+            HomeSource::Different(copy, severity, text) => {
+                let advice = self.replace_homes(name, copy, &mut after).await?;
+                self.outdate_long_calls(name).await;
+                Some(with_advice(severity, text, advice))
+            }
+        };
+        after.claims = after.next_claim(clock::now());
+        let is_first = before.as_ref().is_none_or(|before| !before.has_home());
+        if !is_own || (is_first && folders.home_names()?.is_empty()) {
+            self.begin_complete(&mut after, placement);
         }
         // The backup may have been written after the changed package had run, and a new share has nothing to go back to.
-        if after.is_restored || (needs.is_share() && !after.has_home()) {
+        if after.is_restored || (needs.is_share() && is_first) {
             after.started_change = snapshot::awaited_change(self.context, name);
         }
-        if !needs.is_share() && !after.has_home() {
+        if !needs.is_share() && is_first {
             let entry = self.context.registry.view().get(name.server.as_str());
             let has_people = folders
                 .home_names()?
@@ -242,20 +221,40 @@ impl FilesAcquirer<'_> {
         }
         after.holder = self.context.own;
         after.is_restored = false;
-        after.claims += 1;
-        // The holder may have recorded a copy meanwhile. Only another claim, or a restore, must stop this one.
+        // A holder that has handed over may have recorded a copy meanwhile. One that has failed must not have answered more.
         let current = self.context.files.get(&needs.key())?;
         let is_same_claim = |(before, current): (&FilesRecord, &FilesRecord)| {
-            before.claims == current.claims && !current.is_restored
+            let has_same_copy = before.completeness == current.completeness
+                && before.newer_versions == current.newer_versions;
+            before.claims == current.claims
+                && !current.is_restored
+                && (has_same_copy || (!is_own && event.is_none()))
         };
         let before = if before.as_ref().zip(current.as_ref()).is_some_and(is_same_claim) {
             current
         } else {
             before
         };
+        let event = event.map(|(severity, text)| (name, severity, text));
         self.context
             .write_files(&needs.key(), before.as_ref(), &after, event)
             .await
+    }
+
+    /// For a claim whose homes are those of its copy, or empty without one.
+    fn begin_complete(self, files: &mut FilesRecord, placement: &Placement) {
+        files.newer_versions = None;
+        files.completeness = CopyCompleteness::Unknown;
+        if !has_copies_of_answers(&self.context.cluster.membership()) {
+            return;
+        }
+        files.completeness = CopyCompleteness::Complete;
+        // Otherwise the first answer has to wait for a second write of the record.
+        let has_copy = |node: &NodeId| files.copy.as_ref().is_none_or(|copy| copy.nodes.contains(node));
+        files.newer_versions = placement.second.filter(has_copy).map(|node| NewerVersions {
+            node,
+            after: VersionNumber::start_of(files.claims),
+        });
     }
 
     /// For a server whose homes no node has claimed yet. `None` if this node should not either.
@@ -276,7 +275,7 @@ impl FilesAcquirer<'_> {
                 .release_at(moving.from, name, self.context.cluster.membership().epoch)
                 .await?
         {
-            return Ok(Some(HomeSource::Replaced(Some(last), None)));
+            return Ok(Some(HomeSource::Complete(last, None)));
         }
         let has_never_run = needs.stays_with_files && !self.context.folders(name)?.homes().exists();
         // It does not start here. Without a claim it is free to go to a node that can run it.
@@ -314,32 +313,63 @@ impl FilesAcquirer<'_> {
                 .release_at(files.holder, name, membership.epoch)
                 .await?
         {
-            return Ok(HomeSource::Replaced(Some(last), None));
+            return Ok(HomeSource::Complete(last, None));
         }
         if needs.home_out_of_reach(&membership).is_some() && placement.forced_to != Some(self.context.own) {
             return Err(self.files_away(name, files.holder));
         }
-        let is_in_reach = |copy: &HomeCopy| copy.nodes.iter().any(|node| membership.is_alive(*node));
-        let Some(copy) = files.copy.clone().filter(is_in_reach) else {
+        let Some((copy, is_newest)) = self.best_copy(name, files, placement).await? else {
             let text = format!(
                 "{name} starts on {node} with an empty home folder: its files on {holder} are not available."
             );
-            return Ok(HomeSource::Replaced(None, Some((Severity::Warning, text))));
+            return Ok(HomeSource::Different(None, Severity::Warning, text));
         };
-        let event = if files.is_restored {
-            (
-                Severity::Info,
-                format!("{name} has the files of the backup, on {node}."),
-            )
-        } else {
-            let age_s = (clock::now().unix_ms() - copy.taken_at.unix_ms()).max(0) / 1_000;
+        if files.is_restored {
+            let text = format!("{name} has the files of the backup, on {node}.");
+            return Ok(HomeSource::Different(Some(copy), Severity::Info, text));
+        }
+        if is_newest && files.completeness == CopyCompleteness::Complete {
             let text = format!(
-                "{name} goes on at {node} from a copy of its files that is {age_s} s old. If it changed them on {holder} after \
-                 that, those changes are missing."
+                "{name} goes on at {node} from a copy of its files that has every change it has confirmed."
             );
-            (Severity::Warning, text)
-        };
-        Ok(HomeSource::Replaced(Some(copy), Some(event)))
+            return Ok(HomeSource::Complete(copy, Some(text)));
+        }
+        let age_s = (clock::now().unix_ms() - copy.taken_at.unix_ms()).max(0) / 1_000;
+        let text = format!(
+            "{name} goes on at {node} from a copy of its files that is {age_s} s old. If it changed them on {holder} after \
+             that, those changes are missing."
+        );
+        Ok(HomeSource::Different(Some(copy), Severity::Warning, text))
+    }
+
+    /// The newest copy on a node that is up, and whether no other node has a newer one.
+    async fn best_copy(
+        self,
+        name: &PlacementUnit,
+        files: &FilesRecord,
+        placement: &Placement,
+    ) -> Result<Option<(HomeCopy, bool)>, PlacementError> {
+        let membership = self.context.cluster.membership();
+        if let Some(newer) = files
+            .newer_versions
+            .filter(|newer| membership.is_alive(newer.node))
+        {
+            match self
+                .context
+                .peers()
+                .close_newest_at(newer.node, name, files)
+                .await
+            {
+                Ok(copy) => return Ok(Some((copy, true))),
+                Err(error) if placement.forced_to != Some(self.context.own) => return Err(error),
+                Err(error) => {
+                    tracing::warn!(server = %name, %error, "cannot get the newest copy of a server's files")
+                }
+            }
+        }
+        let is_in_reach = |copy: &HomeCopy| copy.nodes.iter().any(|node| membership.is_alive(*node));
+        let copy = files.copy.clone().filter(is_in_reach);
+        Ok(copy.map(|copy| (copy, files.newer_versions.is_none())))
     }
 
     /// Puts a copy, or an empty folder, in the place of the homes on this node, and notes that in their record. Returns the advice
@@ -426,5 +456,13 @@ impl FilesAcquirer<'_> {
             server: name.server.clone(),
             node: self.context.cluster.name_of(node),
         }
+    }
+}
+
+/// A copy that was made during a call is worth a warning.
+fn with_advice(severity: Severity, text: String, advice: Option<String>) -> (Severity, String) {
+    match advice {
+        Some(advice) => (Severity::Warning, format!("{text} {advice}")),
+        None => (severity, text),
     }
 }

@@ -80,12 +80,12 @@ impl HomeBackups<'_> {
             };
             let is_scattered = !std::mem::take(&mut files.scattered_on).is_empty();
             let mut is_incomplete = false;
-            files.revertible = None;
+            let mut archive = None;
             if needs.is_carried() && files.has_home() {
-                (files.copy, is_incomplete) = self.save_home(&needs.name, &files, folder.path()).await;
-            } else {
-                files.copy = None;
+                (archive, is_incomplete) = self.save_home(&needs.name, &files, folder.path()).await;
             }
+            files.forget_copy();
+            files.copy = archive;
             homes.push(SavedHome {
                 folder: Some(needs.folder).filter(|folder| folder != needs.name.server.as_str()),
                 share: needs.name.share,
@@ -209,6 +209,8 @@ impl HomeBackups<'_> {
                 *copy = self.import(archive, folders, copy).await?;
                 if let Some(current) = current {
                     files.holder = current.holder;
+                    files.claims = files.claims.max(current.claims);
+                    files.has_unseen_writes = current.has_unseen_writes;
                     files.written_on = current.written_on.or(files.written_on);
                 }
                 files.is_restored = true;

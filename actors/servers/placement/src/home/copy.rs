@@ -12,14 +12,16 @@ use troupe_runtime::clock;
 use troupe_runtime::try_blocking;
 
 use super::capture::{CaptureWait, HomeCapture, PAUSE_MAX};
+use super::newest::NewestVersion;
+use super::publish::PublishTime;
 use crate::context::PlacementContext;
 use crate::copies::archive::HomeListing;
 use crate::copies::chunker::CHUNK_BYTES_AVERAGE;
 use crate::copies::index::{CopyIndex, HomeVersion, HomeVersions, read_list};
-use crate::copies::state::{ChangeCheck, CopyFailure, CopyState, HomeState};
+use crate::copies::state::{ChangeCheck, CopyFailure, CopyState, HomeState, SentVersion};
 use crate::error::PlacementError;
-use crate::needs::ServerRequirements;
-use crate::record::FilesRecord;
+use crate::needs::{ServerRequirements, has_copies_of_answers};
+use crate::record::{FilesRecord, VersionNumber};
 
 /// The shortest time between two copies of a home.
 pub(super) const COPY_INTERVAL: Duration = Duration::from_secs(2);
@@ -43,6 +45,27 @@ pub(super) struct HeldServer {
     /// The node for the copy, if it is up.
     pub second: Option<NodeId>,
     pub state: Arc<CopyState>,
+    /// Whether the second node keeps the newest version of each home. Before format 7, it keeps only the copy in the record.
+    pub sends_newest: bool,
+}
+
+/// The time until the next look at a home.
+#[derive(Clone, Copy)]
+struct LookRest {
+    usual: Duration,
+    /// For the sake of its processes.
+    least: Duration,
+}
+
+impl LookRest {
+    fn after(usual: Duration, least: Duration) -> Self {
+        let usual = usual.max(least);
+        Self { usual, least }
+    }
+
+    fn fixed(rest: Duration) -> Self {
+        Self::after(rest, rest)
+    }
 }
 
 pub(super) fn time_to_send(bytes: u64) -> Duration {
@@ -68,9 +91,15 @@ impl HomeCopier<'_> {
         let (needs, placement) = self.context.placed(name).ok()?;
         let files = self.held_files(&needs)?.clone();
         let membership = self.context.cluster.membership();
+        // Calls that finish after a planned move has begun go on with the node that the record names.
+        let second = match files.newer_versions {
+            Some(newer) if !placement.runs_on(self.context.own) => Some(newer.node),
+            _ => placement.second,
+        };
         Some(HeldServer {
             key: needs.key(),
-            second: placement.second.filter(|second| membership.is_alive(*second)),
+            second: second.filter(|second| membership.is_alive(*second)),
+            sends_newest: has_copies_of_answers(&membership),
             state: self.context.copy_state(name, files.claims),
             files,
         })
@@ -93,7 +122,14 @@ impl HomeCopier<'_> {
         let mut homes = self.home_states(name, &held.state).unwrap_or_default();
         let processes = self.context.upstreams.local_servers().processes(name);
         homes.retain(|home, state| {
+            let is_in_use = processes.may_use_home(home);
+            if !is_in_use {
+                state.tracker.lock().take();
+            }
             let mut status = state.status.lock();
+            let lacks_answers = held.sends_newest
+                && status.bytes <= self.context.home_bytes_max
+                && held.second.is_some_and(|second| !status.is_complete_at(second));
             let Some(look) = status
                 .last_look
                 .as_mut()
@@ -101,12 +137,17 @@ impl HomeCopier<'_> {
             else {
                 return true;
             };
-            look.needs_repeat |= processes.may_use_home(home);
+            look.needs_repeat |= is_in_use || lacks_answers;
             if look.needs_repeat {
                 held.state.note_pending_work();
             }
             let is_polled = name.share.is_none() && look.began.elapsed() > POLL_INTERVAL_MAX;
-            Instant::now() >= look.next_not_before && (look.needs_repeat || is_polled)
+            let not_before = if lacks_answers {
+                look.urgent_not_before
+            } else {
+                look.next_not_before
+            };
+            Instant::now() >= not_before && (look.needs_repeat || is_polled)
         });
         if !homes.is_empty() {
             held.state.note_pending_work();
@@ -137,12 +178,13 @@ impl HomeCopier<'_> {
         CopyFailure::note(&mut status.failure, &copied);
         let rest = match &copied {
             Ok(rest) => *rest,
-            Err(PlacementError::PauseTooLong) => PAUSE_MAX * PAUSE_SHARE,
-            Err(_) => began.elapsed().clamp(COPY_INTERVAL, POLL_INTERVAL_MAX),
+            Err(PlacementError::PauseTooLong) => LookRest::fixed(PAUSE_MAX * PAUSE_SHARE),
+            Err(_) => LookRest::fixed(began.elapsed().clamp(COPY_INTERVAL, POLL_INTERVAL_MAX)),
         };
         status.last_look = Some(ChangeCheck {
             began,
-            next_not_before: Instant::now() + rest,
+            next_not_before: Instant::now() + rest.usual,
+            urgent_not_before: Instant::now() + rest.least,
             second: held.second,
             needs_repeat: is_in_use || copied.is_err() || status.versions.during_call.is_some(),
         });
@@ -162,14 +204,13 @@ impl HomeCopier<'_> {
         }
     }
 
-    /// Returns the time until the next look.
     async fn copy_if_changed(
         self,
         name: &PlacementUnit,
         home: &str,
         held: &HeldServer,
         state: &HomeState,
-    ) -> Result<Duration, PlacementError> {
+    ) -> Result<LookRest, PlacementError> {
         let local = self.context.local(name);
         let folders = local.folders.read().await;
         let began = Instant::now();
@@ -183,13 +224,20 @@ impl HomeCopier<'_> {
             let mut status = state.status.lock();
             status.versions = HomeVersions::default();
             status.stamp = None;
-            return Ok(POLL_INTERVAL_MAX);
+            status.sent = None;
+            return Ok(LookRest::fixed(POLL_INTERVAL_MAX));
         };
-        let known = state.status.lock().versions.clone();
-        let is_unchanged = state.status.lock().stamp == Some(listing.stamp());
+        let (known, known_stamp) = {
+            let status = state.status.lock();
+            (status.versions.clone(), status.stamp)
+        };
+        let is_at_second = |version: &HomeVersion| {
+            !held.sends_newest || state.status.lock().confirm_sent(second, &version.list, began)
+        };
+        let is_unchanged = known_stamp == Some(listing.stamp()) && known.newest().is_some_and(is_at_second);
         if is_unchanged && known.during_call.is_none() {
             state.status.lock().current_at = Some(looked_at);
-            return Ok(rest);
+            return Ok(LookRest::after(rest, Duration::ZERO));
         }
         // Otherwise this node may have most chunks already. Each new one checks the space, too.
         if known.newest().is_some() || held.files.copy.is_none() {
@@ -201,34 +249,88 @@ impl HomeCopier<'_> {
         }
 
         let _turn = self.context.copying.acquire().await;
-        let mut reader = self.home_reader(name, home, state).await?;
+        let mut reader = self.home_reader(name, home, state)?;
         let ahead = reader.read_ahead().await?;
         let newest = known.newest().map(|version| &version.list);
-        let unchanged = ahead.filter(|(list, _)| Some(list) == newest);
-        if let Some((_, stamp)) = &unchanged {
+        let unchanged =
+            ahead.filter(|ahead| Some(&ahead.version.list) == newest && is_at_second(&ahead.version));
+        if let Some(unchanged) = &unchanged {
             let mut status = state.status.lock();
-            status.stamp = *stamp;
+            if status.versions == known {
+                status.stamp = unchanged.stamp;
+            }
             status.current_at = Some(looked_at);
             if known.during_call.is_none() {
-                return Ok((began.elapsed() * POLL_SHARE).min(POLL_INTERVAL_MAX));
+                let rest = (began.elapsed() * POLL_SHARE).min(POLL_INTERVAL_MAX);
+                return Ok(LookRest::after(rest, Duration::ZERO));
             }
         }
         // A version made during a call is replaced as soon as the calls have ended.
         let accepts_running_call = unchanged.is_none();
-        let capture = match reader.capture(PATIENCE, accepts_running_call).await {
-            Err(PlacementError::Busy) if unchanged.is_some() => return Ok(rest),
+        let (capture, _pins) = match reader.capture(PATIENCE, accepts_running_call).await {
+            Err(PlacementError::Busy) if unchanged.is_some() => {
+                return Ok(LookRest::after(rest, Duration::ZERO));
+            }
             capture => capture?,
         };
         drop(reader);
         drop(folders);
 
         let changed_bytes = self.changed_bytes(&capture, known.newest()).await?;
-        self.send_version(name, home, &capture, second).await?;
-        let rest = rest
-            .max(capture.pause * PAUSE_SHARE)
-            .max(time_to_send(changed_bytes));
+        if held.sends_newest {
+            let version = Self::offer(&held.files, home, state, &capture);
+            self.context
+                .peers()
+                .keep_newest_at(second, name, version, Vec::new())
+                .await?;
+            Self::note_sent(state, &capture, second);
+        } else {
+            self.send_as_copy(name, home, &capture, second).await?;
+            capture.note_in(state);
+        }
+        let rest = rest.max(time_to_send(changed_bytes));
+        Ok(LookRest::after(
+            rest,
+            (capture.pause * PAUSE_SHARE).max(COPY_INTERVAL),
+        ))
+    }
+
+    /// What the second node gets of a capture.
+    pub(super) fn offer(
+        files: &FilesRecord,
+        home: &str,
+        state: &HomeState,
+        capture: &HomeCapture,
+    ) -> NewestVersion {
+        let mut status = state.status.lock();
+        status.offered_number = status.offered_number.max(capture.pending.number);
+        let mut versions = status.versions.clone();
+        versions.add(capture.content.version.clone(), capture.is_during_call);
+        NewestVersion {
+            home: home.to_owned(),
+            number: VersionNumber {
+                claim: files.claims,
+                within_claim: capture.pending.number,
+            },
+            versions,
+        }
+    }
+
+    pub(super) fn note_sent(state: &HomeState, capture: &HomeCapture, node: NodeId) {
         capture.note_in(state);
-        Ok(rest.max(COPY_INTERVAL))
+        let mut status = state.status.lock();
+        if status
+            .sent
+            .as_ref()
+            .is_none_or(|sent| sent.number < capture.pending.number)
+        {
+            status.sent = Some(SentVersion {
+                node,
+                number: capture.pending.number,
+                list: capture.content.version.list.clone(),
+                current_at: capture.paused_at,
+            });
+        }
     }
 
     pub(super) async fn list_home(
@@ -254,12 +356,12 @@ impl HomeCopier<'_> {
         let blobs = self.context.blobs.clone();
         let earlier = blocking(move || read_list(&blobs, &list).unwrap_or_default()).await?;
         let earlier: HashSet<_> = earlier.into_iter().collect();
-        let changed = capture.chunks.iter().filter(|id| !earlier.contains(id));
+        let changed = capture.content.chunks.iter().filter(|id| !earlier.contains(id));
         Ok((changed.count() * CHUNK_BYTES_AVERAGE) as u64)
     }
 
-    /// Has the second node fetch one version, so that a large one does not hold up the index of all homes.
-    async fn send_version(
+    /// Before format 7: has the second node fetch one version, so that a large one does not hold up the index of all homes.
+    async fn send_as_copy(
         self,
         name: &PlacementUnit,
         home: &str,
@@ -267,12 +369,12 @@ impl HomeCopier<'_> {
         second: NodeId,
     ) -> Result<(), PlacementError> {
         let mut versions = HomeVersions::default();
-        versions.add(capture.version.clone(), capture.is_during_call);
+        versions.add(capture.content.version.clone(), capture.is_during_call);
         let homes = BTreeMap::from([(home.to_owned(), versions)]);
         let copy = self
             .context
             .copies()
-            .store_copy(name, &CopyIndex { homes }, capture.version.taken_at)
+            .store_copy(name, &CopyIndex { homes }, capture.content.version.taken_at)
             .await?;
         self.context.peers().replicate_to(second, name, copy).await
     }
@@ -301,7 +403,6 @@ impl HomeCopier<'_> {
             }
         }
         held.state.note_pending_work();
-        held.state.publishing.lock().await.not_before = None;
-        let _ = self.publish_copy(name).await;
+        let _ = self.publish_copy(name, PublishTime::Now).await;
     }
 }

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use troupe_protocol::cluster::{PlacementUnit, Share};
-use troupe_runtime::try_blocking;
+use troupe_runtime::{clock, try_blocking};
 
 use crate::context::PlacementContext;
 use crate::error::PlacementError;
@@ -76,10 +76,11 @@ async fn give_homes(
             .discard_homes(share, superseded.unwrap_or_default(), "")
             .await?;
     }
+    let empty = FilesRecord::new(context.own);
     let after = FilesRecord {
-        claims: before.as_ref().map_or(0, |before| before.claims) + 1,
+        claims: before.as_ref().unwrap_or(&empty).next_claim(clock::now()),
         home_count: u32::try_from(homes.len()).unwrap_or(u32::MAX),
-        ..FilesRecord::new(context.own)
+        ..empty
     };
     context
         .write_files(&needs.key(), before.as_ref(), &after, None)

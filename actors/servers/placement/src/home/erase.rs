@@ -13,6 +13,7 @@ use troupe_store::BlobId;
 use troupe_store::files::remove_foreign_folder;
 
 use super::folders::{SET_ASIDE, copies_in, copy_in, entries, units_in};
+use super::newest::version_files_in;
 use super::snapshot::SNAPSHOTS;
 use crate::context::PlacementContext;
 use crate::copies::archive::homes_in;
@@ -69,6 +70,12 @@ impl ErasedHomes {
     /// Removes the homes in a server's folder, and the copies with them. Returns whether the `needed` copy has one.
     fn clear(&self, folder: &Path, needed: Option<&HomeCopy>) -> Result<bool, PlacementError> {
         self.remove_from(&folder.join("homes"))?;
+        for (home, file) in version_files_in(folder)? {
+            if self.is_home(&home) && !self.is_spared(&file) {
+                fs::remove_file(file)?;
+                self.blobs.sweep_soon();
+            }
+        }
         let mut is_in_needed = false;
         for file in copies_in(folder)? {
             let Some((id, layout)) = copy_in(&file) else {
@@ -168,8 +175,7 @@ impl HomeEraser<'_> {
             return Ok(());
         }
         let mut after = before.clone();
-        after.copy = None;
-        after.revertible = None;
+        after.forget_copy();
         self.context
             .write_files(&needs.key(), Some(before), &after, None)
             .await

@@ -2,7 +2,7 @@
 //!
 //! `servers/NAME/homes/` is what the server uses. `servers/NAME/copies/` has an empty file `ID.index` for each copy whose blobs stay on
 //! this node, and the archives of release 0.4, named by their IDs. Homes that no longer count, and that no other node went on from, are
-//! moved to `servers/.set-aside/NAME.TIME`. A share has the same two folders in `servers/NAME/shares/NUMBER/`, and is named
+//! moved to `servers/.set-aside/NAME.TIME`. A share has the same folders in `servers/NAME/shares/NUMBER/`, and is named
 //! `NAME.share-NUMBER` elsewhere.
 
 use std::fmt::Display;
@@ -30,7 +30,7 @@ pub(super) const SET_ASIDE: &str = ".set-aside";
 const COPIES: &str = "copies";
 const INDEX_ENDING: &str = ".index";
 /// How long a copy stays that the record does not name: another node may be reading it, or its record may be on its way.
-const UNUSED_COPY_RETENTION: Duration = Duration::from_secs(30);
+pub(super) const UNUSED_COPY_RETENTION: Duration = Duration::from_secs(30);
 
 /// The folder of one unit on this node.
 #[derive(Debug, Clone)]
@@ -99,6 +99,20 @@ impl ServerFolders {
         }
         sync_folder(&self.homes())?;
         Ok(sync_folder(&from.homes())?)
+    }
+
+    pub(super) fn path(&self) -> &Path {
+        &self.folder
+    }
+
+    /// The folder of the versions that are newer than the unit's copy.
+    pub(super) fn create_newest(&self) -> Result<PathBuf, PlacementError> {
+        let folder = newest_in(&self.folder);
+        if !folder.exists() {
+            fs::create_dir_all(&folder)?;
+            self.sync_parents()?;
+        }
+        Ok(folder)
     }
 
     pub fn homes(&self) -> PathBuf {
@@ -274,6 +288,10 @@ pub(super) fn units_in(server_folder: &Path) -> Vec<(Option<Share>, PathBuf)> {
     folders.filter(|(_, folder)| folder.is_dir()).collect()
 }
 
+pub(super) fn newest_in(unit_folder: &Path) -> PathBuf {
+    unit_folder.join("newest")
+}
+
 /// The files of the copies in a unit's folder.
 pub(super) fn copies_in(folder: &Path) -> io::Result<Vec<PathBuf>> {
     entries(&folder.join(COPIES))
@@ -286,19 +304,6 @@ pub(super) fn copy_in(file: &Path) -> Option<(BlobId, CopyLayout)> {
         Some(id) => Some((id.parse().ok()?, CopyLayout::Chunks)),
         None => Some((name.parse().ok()?, CopyLayout::Archive)),
     }
-}
-
-/// The indexes that the folders of all servers name.
-pub(super) fn indexes_in(root: &Path) -> io::Result<Vec<BlobId>> {
-    let mut indexes = Vec::new();
-    for (_, folder) in entries(root)?.iter().flat_map(|server| units_in(server)) {
-        for file in copies_in(&folder)? {
-            if let Some((id, CopyLayout::Chunks)) = copy_in(&file) {
-                indexes.push(id);
-            }
-        }
-    }
-    Ok(indexes)
 }
 
 /// A file that is removed unless it is given a name.

@@ -159,16 +159,16 @@ impl HomeHandover<'_> {
         let mut is_outdated = true;
         let mut pins = BlobPins::default();
         for _ in 0..ATTEMPTS_MAX {
-            let mut reader = self.context.copier().home_reader(server, &name, state).await?;
-            let ahead = reader.read_ahead().await?.map(|(list, _)| list);
+            let mut reader = self.context.copier().home_reader(server, &name, state)?;
+            let ahead = reader.read_ahead().await?.map(|content| content.version.list);
             match reader.capture(PATIENCE, false).await {
-                Ok(capture) => {
+                Ok((capture, captured_pins)) => {
                     // A later backup or revert must not fall back to an older version. Without regular copies, none is kept.
                     if state.status.lock().versions.newest().is_some() {
                         capture.note_in(state);
                     }
-                    versions.add(capture.version, false);
-                    pins = capture.pins;
+                    versions.add(capture.content.version, false);
+                    pins = captured_pins;
                     is_outdated = false;
                 }
                 // A call that has changed nothing so far does not outdate the last version.
@@ -210,7 +210,9 @@ impl HomeHandover<'_> {
         if !placement.runs_on(self.context.own) && files.is_some_and(|files| self.is_handing_over(files)) {
             return Vec::new();
         }
-        folders.copies_except(needs.needed_copy())
+        let mut files = folders.copies_except(needs.needed_copy());
+        files.extend(self.context.keeper().replaced_files(&needs, &placement));
+        files
     }
 
     /// For a server that runs elsewhere: its next node may be reading the last copy.
@@ -222,6 +224,7 @@ impl HomeHandover<'_> {
 
     /// Removes what this node no longer needs of a server: outdated copies, and homes that another node has taken over.
     pub async fn tidy(self, name: &PlacementUnit) -> Result<(), PlacementError> {
+        self.context.keeper().tidy(name).await?;
         let folders = self.context.folders(name)?;
         if !folders.homes().exists() && !folders.copies().exists() {
             return Ok(());

@@ -1,12 +1,14 @@
 //! Files that no home has: they keep a unit from starting on another node, and a process's writes are the evidence of them.
 
-use troupe_protocol::cluster::{Placement, PlacementUnit};
-use troupe_runtime::Deadline;
+use troupe_connections::upstream::WriteEvidence;
+use troupe_protocol::cluster::{ClusterFormat, Placement, PlacementUnit};
+use troupe_runtime::{Deadline, blocking};
 use troupe_store::replicated::WRITE_TIMEOUT;
 
 use super::acquire::FilesAcquirer;
 use crate::error::PlacementError;
 use crate::needs::ServerRequirements;
+use crate::rebalance::facts::hides_writes;
 use crate::record::FilesRecord;
 
 impl FilesAcquirer<'_> {
@@ -46,7 +48,14 @@ impl FilesAcquirer<'_> {
             None => Ok(()),
             // The planner is about to move it to the first process.
             Some(_) if needs.uses_common_files => Err(PlacementError::NotHere),
-            Some(_) if placement.forced_to == Some(self.context.own) => self.note_written_here(&needs).await,
+            Some(_) if placement.forced_to == Some(self.context.own) => {
+                let evidence = if needs.has_unseen_writes {
+                    WriteEvidence::Unseen
+                } else {
+                    WriteEvidence::Seen
+                };
+                self.note_written_here(&needs, evidence).await
+            }
             // Its command has just named a path of that node, and the planner is about to place it there.
             Some(_) if needs.written_on.is_none() && placement.moving.is_none() => {
                 Err(PlacementError::NotHere)
@@ -55,19 +64,53 @@ impl FilesAcquirer<'_> {
         }
     }
 
-    async fn note_written_here(self, needs: &ServerRequirements) -> Result<(), PlacementError> {
-        let before = self.context.files.get(&needs.key())?;
-        let mut after = before
-            .clone()
-            .unwrap_or_else(|| FilesRecord::new(self.context.own));
-        after.written_on = Some(self.context.own);
-        self.context
-            .write_files(&needs.key(), before.as_ref(), &after, None)
-            .await
+    async fn note_written_here(
+        self,
+        needs: &ServerRequirements,
+        evidence: WriteEvidence,
+    ) -> Result<(), PlacementError> {
+        let has_format = self.context.cluster.membership().format() >= ClusterFormat::V7;
+        let note = |files: &mut FilesRecord| {
+            files.written_on = Some(self.context.own);
+            files.has_unseen_writes = evidence == WriteEvidence::Unseen && has_format;
+            Ok(())
+        };
+        self.context.change_files(&needs.key(), note).await
     }
 
-    pub(super) async fn note_writes(self, name: &PlacementUnit) -> Result<(), PlacementError> {
-        let (needs, _) = self.context.placed(name)?;
+    /// Without evidence, a process must be taken to keep files.
+    pub(super) async fn bind_if_writes_are_unseen(self, name: &PlacementUnit) -> Result<(), PlacementError> {
+        let is_free =
+            |needs: &ServerRequirements| self.context.watches_writes(needs) && needs.local_files().is_none();
+        let entry = self.context.registry.view().get(name.server.as_str());
+        let Some((entry, _)) = entry.zip(self.context.needs(name).filter(is_free)) else {
+            return Ok(());
+        };
+        let registry = self.context.registry.clone();
+        let are_unseen = blocking(move || hides_writes(&registry.command_files(&entry))).await?;
+        // A start that fails leaves it free to go to a node that can run it.
+        if are_unseen
+            && self
+                .context
+                .upstreams
+                .packages()
+                .cannot_run(&name.server)
+                .await
+                .is_none()
+        {
+            self.note_writes(name, WriteEvidence::Unseen).await?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn note_writes(
+        self,
+        name: &PlacementUnit,
+        evidence: WriteEvidence,
+    ) -> Result<(), PlacementError> {
+        let Some(needs) = self.context.needs(name) else {
+            return Ok(());
+        };
         if self.context.watches_writes(&needs) {
             // All units use that folder, so all of them have to stay with it.
             let first = needs
@@ -75,7 +118,11 @@ impl FilesAcquirer<'_> {
                 .then(|| self.context.needs(&PlacementUnit::first(&name.server)));
             let writer = first.flatten().unwrap_or(needs);
             if writer.written_on.is_none() {
-                self.note_written_here(&writer).await?;
+                match self.note_written_here(&writer, evidence).await {
+                    // It cannot fail over, and works even with a full disk. The next check tries again.
+                    Err(_) if self.context.cluster.membership().members.len() == 1 => return Ok(()),
+                    noted => noted?,
+                }
             }
         }
         self.context
@@ -84,5 +131,19 @@ impl FilesAcquirer<'_> {
             .processes(name)
             .watch_writes(false);
         Ok(())
+    }
+
+    /// A server whose files were declared caches must not return to them when that is taken back.
+    pub async fn forget_declared_caches(self, name: &PlacementUnit) -> Result<(), PlacementError> {
+        let needs = self.context.needs(name);
+        let Some(needs) = needs.filter(|needs| needs.only_caches && needs.written_on.is_some()) else {
+            return Ok(());
+        };
+        let forget = |files: &mut FilesRecord| {
+            files.written_on = None;
+            files.has_unseen_writes = false;
+            Ok(())
+        };
+        self.context.change_files(&needs.key(), forget).await
     }
 }

@@ -2,14 +2,15 @@
 //!
 //! Each home is copied by itself, as a tar archive that is cut into chunks. The holder reads what has changed while the server runs,
 //! and pauses the home's processes only for what has changed since then. The second node fetches the chunks that it lacks. A copy made
-//! during a call can hold a half-written file, so the last one made between calls stays, too. A node that takes the server over gets a
-//! last copy from the holder, or else goes on from the newest one, with a warning.
+//! during a call can hold a half-written file, so the last one made between calls stays, too. The answer of a call that has changed a
+//! home waits for such a copy. A node that takes the server over gets a last copy from the holder, or else the second node's.
 //!
 //! # Layout
 //! - `folders`: where a node keeps homes, and names the copies that it needs
 //! - `capture`: one home at one moment; `copy`, `publish`: the regular copies; `handover`: a copy for a move or a backup, and what is removed then
+//! - `answers`: the copies that answers wait for; `newest`: how the second node keeps them
 //! - `transfer`: a copy between nodes; `whole_archives`: the same for copies from before format 5
-//! - `acquire`: how a node becomes the holder; `local_files`: what keeps it from that
+//! - `hooks`: what connections ask before starts and answers; `acquire`: how a node becomes the holder; `local_files`: what keeps it from that
 //! - `revert`: back to the copy between calls; `snapshot`: back to before an upgrade
 //! - `backup`: homes in backups; `expiry`: the end of what removals have set aside; `erase`: the homes of an erased user
 //! - `gather`: the homes of a server of format 3, which were on several nodes; `divide`: those that were not with their shares
@@ -17,6 +18,7 @@
 //! - `set_aside`: the warning about homes that nothing went on from
 
 pub(crate) mod acquire;
+pub(crate) mod answers;
 pub(crate) mod backup;
 mod capture;
 pub(crate) mod copy;
@@ -26,8 +28,10 @@ pub(crate) mod expiry;
 mod folders;
 mod gather;
 pub(crate) mod handover;
+mod hooks;
 mod local_files;
-mod publish;
+pub(crate) mod newest;
+pub(crate) mod publish;
 pub(crate) mod revert;
 pub(crate) mod set_aside;
 pub(crate) mod share_snapshots;

@@ -15,7 +15,7 @@ use crate::context::PlacementContext;
 use crate::copies::archive;
 use crate::copies::index::{ArchiveReader, HomeVersion, HomeVersions};
 use crate::error::PlacementError;
-use crate::record::{CopyLayout, HomeCopy, RevertibleFailover};
+use crate::record::{CopyCompleteness, CopyLayout, HomeCopy, RevertibleFailover};
 
 const REVERTIBLE_FOR: Duration = Duration::from_hours(7 * 24);
 
@@ -31,7 +31,7 @@ impl CopyDuringCall {
         let risk = "That copy was made during a call, so a file may be half written.";
         match &self.revertible {
             Some(revertible) => format!(
-                "{risk} To go back to the last copy made between calls, at {}, run `troupe server revert-files {}`.",
+                "{risk} To go back to the last copy made between calls, at {}, without any later change, run `troupe server revert-files {}`.",
                 revertible.taken_at, name.server
             ),
             None => format!("{risk} There is no copy from before that call."),
@@ -149,7 +149,11 @@ impl HomeReverter<'_> {
 
         let mut after = before.clone();
         after.revertible = None;
-        after.claims += 1;
+        after.claims = before.next_claim(clock::now());
+        // Its copy has the files that the administrator has rejected.
+        if after.completeness == CopyCompleteness::Complete {
+            after.completeness = CopyCompleteness::BehindSince(clock::now());
+        }
         let node = self.context.cluster.name_of(self.context.own);
         let text = format!(
             "{name} is back at its files of {taken_at}. The files that they replace were set aside in {place} on {node}."

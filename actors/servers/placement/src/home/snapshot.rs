@@ -13,17 +13,16 @@ use troupe_protocol::cluster::PlacementUnit;
 use troupe_protocol::server::ServerEntry;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
-use troupe_runtime::{Deadline, try_blocking};
+use troupe_runtime::try_blocking;
 use troupe_sandbox::copy_missing;
 use troupe_store::files::remove_foreign_folder;
 use troupe_store::files::sync_folder;
-use troupe_store::replicated::WRITE_TIMEOUT;
-use troupe_store::{RecordBatch, retry_on_conflict};
 
 use super::folders::{ServerFolders, entries, time_of};
 use super::share_snapshots::restore_shares;
 use crate::context::PlacementContext;
 use crate::error::PlacementError;
+use crate::record::FilesRecord;
 
 pub(super) const SNAPSHOTS: &str = ".upgrades";
 const RETENTION: Duration = Duration::from_hours(7 * 24);
@@ -166,20 +165,13 @@ pub(super) async fn note_snapshot(
     key: &str,
     at: Timestamp,
 ) -> Result<(), PlacementError> {
-    retry_on_conflict!({
-        let Some(mut stored) = context.files.get_versioned(key)? else {
-            return Ok(());
-        };
-        stored.value.started_change = Some(at);
-        let mut batch = RecordBatch::default();
-        context.files.guard_into(&mut batch, key, Some(stored.version));
-        context.files.put_into(&mut batch, key, &stored.value)?;
-        context
-            .store
-            .write_records(batch, Deadline::within(WRITE_TIMEOUT))
-            .await
-    })?;
-    Ok(())
+    let note = |files: &mut FilesRecord| {
+        if files.has_home() {
+            files.started_change = Some(at);
+        }
+        Ok(())
+    };
+    context.change_files(key, note).await
 }
 
 async fn copy(context: &PlacementContext, homes: PathBuf, snapshot: PathBuf) -> Result<(), PlacementError> {

@@ -7,11 +7,13 @@ use std::path::Path;
 
 use troupe_blobs::{BlobError, BlobOwner, BlobPins, BlobService};
 use troupe_protocol::cluster::PlacementUnit;
+use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::try_blocking;
 use troupe_store::BlobId;
 
-use super::folders::{ServerFolders, indexes_in, unfinished_in};
+use super::folders::{ServerFolders, copies_in, copy_in, entries, unfinished_in, units_in};
+use super::newest::versions_in;
 use crate::context::PlacementContext;
 use crate::copies::archive::DigestStream;
 use crate::copies::index::{ArchiveReader, CopyIndex, HomeVersion, read_list};
@@ -77,7 +79,20 @@ impl CopyStore<'_> {
             .fetch_all(std::slice::from_ref(&copy.id), &nodes)
             .await?;
         let lists = Vec::from_iter(self.read_index(copy).await?.lists());
-        pins.merge(self.context.blobs.fetch_all(&lists, &nodes).await?);
+        pins.merge(self.fetch_lists(lists, &nodes).await?);
+        let folders = self.context.folders(server)?;
+        let id = copy.id.clone();
+        try_blocking(move || folders.keep_index(&id)).await?;
+        Ok(pins)
+    }
+
+    /// Gets these lists and their chunks to this node.
+    pub(super) async fn fetch_lists(
+        self,
+        lists: Vec<BlobId>,
+        nodes: &[NodeId],
+    ) -> Result<BlobPins, PlacementError> {
+        let mut pins = self.context.blobs.fetch_all(&lists, nodes).await?;
         let blobs = self.context.blobs.clone();
         let reading = try_blocking(move || {
             let mut chunks = BTreeSet::new();
@@ -87,10 +102,7 @@ impl CopyStore<'_> {
             Ok::<_, PlacementError>(Vec::from_iter(chunks))
         });
         let chunks = reading.await?;
-        pins.merge(self.context.blobs.fetch_all(&chunks, &nodes).await?);
-        let folders = self.context.folders(server)?;
-        let id = copy.id.clone();
-        try_blocking(move || folders.keep_index(&id)).await?;
+        pins.merge(self.context.blobs.fetch_all(&chunks, nodes).await?);
         Ok(pins)
     }
 
@@ -187,9 +199,17 @@ impl BlobOwner for PlacementContext {
         for local in self.local_servers() {
             lists.extend(local.copy_state.lock().lists());
         }
-        for id in indexes_in(&root)? {
-            lists.extend(unless_damaged(CopyIndex::read(&self.blobs, &id))?.lists());
-            needed.insert(id);
+        for (_, folder) in entries(&root)?.iter().flat_map(|server| units_in(server)) {
+            // These first: a failover makes an index of them before they are removed.
+            for newest in versions_in(&folder)? {
+                lists.extend(newest.versions.lists());
+            }
+            for file in copies_in(&folder)? {
+                if let Some((id, CopyLayout::Chunks)) = copy_in(&file) {
+                    lists.extend(unless_damaged(CopyIndex::read(&self.blobs, &id))?.lists());
+                    needed.insert(id);
+                }
+            }
         }
         for list in lists {
             needed.extend(unless_damaged(read_list(&self.blobs, &list))?);

@@ -16,7 +16,6 @@ use troupe_runtime::Deadline;
 use troupe_runtime::blocking;
 
 use crate::context::PlacementContext;
-use crate::rebalance::facts;
 
 /// How long after the beginning of a server's first check questions wait for it.
 const FIRST_AWAITED: Duration = Duration::from_secs(1);
@@ -33,8 +32,6 @@ const NAMES_LOGGED_MAX: usize = 5;
 pub(super) struct CheckFindings {
     pub cannot_run: Option<String>,
     pub has_home_folder: bool,
-    /// Whether the processes of its shares on this node may have files outside their homes that Troupe has not seen.
-    pub may_hide_files_of_people: bool,
 }
 
 /// The latest check of each server. Cached.
@@ -135,7 +132,6 @@ impl ServerCheck {
         Some(CheckFindings {
             cannot_run: Some("the sandbox or a file system does not respond".to_owned()),
             has_home_folder: self.former.is_some_and(|former| former.has_home_folder),
-            may_hide_files_of_people: true,
         })
     }
 
@@ -148,14 +144,12 @@ impl ServerCheck {
 fn find(shared: &PlacementContext, entry: &Arc<ServerEntry>) -> impl Future<Output = CheckFindings> + use<> {
     let upstreams = shared.upstreams.clone();
     let folders = shared.folders(&PlacementUnit::first(&entry.name));
-    let hides_writes = facts::hides_writes_of_shares(shared, entry);
     let name = entry.name.clone();
     let registered_at = entry.created_at;
     async move {
         let has_home = move || folders.is_ok_and(|folders| folders.has_home_of(registered_at));
         CheckFindings {
             has_home_folder: blocking(has_home).await.unwrap_or(false),
-            may_hide_files_of_people: hides_writes.await,
             cannot_run: upstreams.packages().cannot_run(&name).await,
         }
     }

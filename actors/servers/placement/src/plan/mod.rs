@@ -35,7 +35,7 @@ pub(crate) const FAILURE_COUNTS_MS: i64 = 10 * 60 * 1_000;
 pub(crate) struct NodeReport {
     pub cannot_run: Option<String>,
     pub is_started: bool,
-    /// For a share: whether none of its people has a process, and all their files are known to be in their homes.
+    /// For a share: whether none of its people has a process.
     pub is_idle: bool,
     pub has_home_folder: bool,
     /// Of the whole node.

@@ -8,7 +8,7 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::server::ServerName;
 
 use super::{NodeLoads, PlanInput};
-use crate::needs::{LocalFiles, ServerRequirements};
+use crate::needs::ServerRequirements;
 
 const WITH_FIRST_PROCESS: &str = "its people use files of the node that runs the server's first process";
 
@@ -59,9 +59,10 @@ impl PlanInput<'_> {
             self.follow_first_process(placement);
         } else {
             self.place_single(placement);
-            if placement.stays.is_some() && self.needs.binding() == Some(LocalFiles::Written) {
-                placement.stays =
-                    Some("the process of one of its people has written outside its home".to_owned());
+            if placement.stays.is_some()
+                && let Some(reason) = self.needs.binding().and_then(|files| files.of_person())
+            {
+                placement.stays = Some(reason.to_owned());
             }
             let may_leave = self.needs.is_enabled && self.is_idle(node) && self.needs.binding().is_none();
             if may_leave

@@ -2,7 +2,7 @@ use troupe_protocol::cluster::{Generation, Member, NodeLabels, Role};
 use troupe_store::BlobId;
 
 use super::*;
-use crate::record::{CopyProblem, FilesRecord, HomeCopy};
+use crate::record::{CopyCompleteness, CopyProblem, FilesRecord, HomeCopy, NewerVersions, VersionNumber};
 
 mod shares;
 
@@ -31,6 +31,7 @@ impl World {
             is_enabled: true,
             on: None,
             is_stateless: false,
+            only_caches: false,
             replicas: 1,
             is_sandboxed: false,
             has_write_path: false,
@@ -39,6 +40,7 @@ impl World {
             stays_with_files: true,
             files: None,
             written_on: None,
+            has_unseen_writes: false,
             data_path: Default::default(),
             awaits_division: false,
             uses_common_files: false,
@@ -66,7 +68,7 @@ impl World {
             state: MemberState::Up,
             cluster_address: String::new(),
             edge_address: String::new(),
-            version: String::new(),
+            version: env!("CARGO_PKG_VERSION").to_owned(),
             joined_at: Timestamp::from_unix_ms(0),
         };
         self.membership.members.insert(id(number), member);
@@ -249,6 +251,7 @@ fn a_home_fails_over_only_from_a_copy_and_never_after_a_planned_stop() {
     assert_eq!(world.stays(), Some("no other node has a copy of its files"));
 
     files.copy = copy_on(&[1, 2, 3]);
+    files.completeness = CopyCompleteness::Complete;
     world.needs.files = Some(FilesRecord {
         trouble: Some(CopyProblem::TooLarge),
         ..files.clone()
@@ -259,6 +262,37 @@ fn a_home_fails_over_only_from_a_copy_and_never_after_a_planned_stop() {
     assert_eq!(world.settle(), [id(1)]);
     world.membership.drain_when_back.clear();
     assert_eq!(world.settle(), [second]);
+}
+
+#[test]
+fn a_home_waits_for_its_node_unless_a_node_that_is_up_has_every_answered_write() {
+    let behind = CopyCompleteness::BehindSince(Timestamp::from_unix_ms(1));
+    for (completeness, newer_on, fails_over) in [
+        (CopyCompleteness::Complete, 2, true),
+        (CopyCompleteness::Complete, 4, false),
+        (behind, 2, false),
+        (CopyCompleteness::Unknown, 2, false),
+    ] {
+        let mut world = World::new(4);
+        world.needs.is_sandboxed = true;
+        world.settle();
+        world.needs.files = Some(FilesRecord {
+            copy: copy_on(&[1, 2, 3]),
+            completeness,
+            newer_versions: Some(NewerVersions {
+                node: id(newer_on),
+                after: VersionNumber::default(),
+            }),
+            ..FilesRecord::new(id(1))
+        });
+        world.set(1, MemberState::Down);
+        world.set(4, MemberState::Down);
+        assert_eq!(
+            world.settle() != [id(1)],
+            fails_over,
+            "{completeness:?} on {newer_on}"
+        );
+    }
 }
 
 #[test]

@@ -3,12 +3,11 @@
 use std::collections::HashMap;
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use troupe_protocol::cluster::PlacementUnit;
-use troupe_protocol::server::ServerEntry;
+use troupe_registry::CommandFiles;
 use troupe_runtime::blocking;
 
 use super::plan::MoveObstacle;
@@ -75,7 +74,7 @@ pub(crate) async fn of_servers(
             let local = upstreams.local_servers();
             facts.push(LocalFacts {
                 // A share either follows the first process, or has places of its own.
-                path_named_by: if name.share.is_some() {
+                path_named_by: if name.share.is_some() || entry.operation.only_caches {
                     None
                 } else {
                     files.named_by
@@ -93,26 +92,9 @@ pub(crate) async fn of_servers(
     Ok(blocking(look).await?)
 }
 
-/// Whether this node has shares of a server whose writes it would have to see, and cannot.
-pub(crate) fn hides_writes_of_shares(
-    context: &PlacementContext,
-    entry: &Arc<ServerEntry>,
-) -> impl Future<Output = bool> + use<> {
-    let membership = context.cluster.membership();
-    let mut own = membership
-        .placements_of(entry.name.as_str())
-        .filter(|(_, placement)| placement.runs_on(context.own));
-    let is_watched = own.any(|(share, _)| {
-        let needs = share.and_then(|share| context.needs(&PlacementUnit::new(&entry.name, Some(share))));
-        needs.is_some_and(|needs| context.watches_writes(&needs))
-    });
-    let registry = context.registry.clone();
-    let entry = Arc::clone(entry);
-    let look = move || {
-        let files = registry.command_files(&entry);
-        files.runs_container || !files.usual_folders.iter().all(|folder| counts_writes_in(folder))
-    };
-    async move { is_watched && blocking(look).await.unwrap_or(true) }
+/// Whether a command may write files on this node without Troupe seeing that. Blocks.
+pub(crate) fn hides_writes(files: &CommandFiles) -> bool {
+    files.runs_container || !files.usual_folders.iter().all(|folder| counts_writes_in(folder))
 }
 
 /// Tries whether a write in this folder raises the counter by which Troupe sees the writes of servers. Blocks.

@@ -10,11 +10,13 @@ use troupe_protocol::cluster::PlacementUnit;
 use troupe_protocol::cluster::StayCause;
 use troupe_protocol::id::NodeId;
 
+use crate::needs::LocalFiles;
+
 /// What keeps a server on its node.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum MoveObstacle {
     #[error("{0}")]
-    LocalFiles(crate::needs::LocalFiles),
+    LocalFiles(LocalFiles),
     #[error("Troupe cannot see whether it writes files, because it runs in a container")]
     InContainer,
     #[error(
@@ -38,8 +40,10 @@ pub(crate) enum MoveObstacle {
 impl MoveObstacle {
     pub fn cause(&self) -> StayCause {
         match self {
+            Self::LocalFiles(LocalFiles::Unseen) | Self::InContainer | Self::WritesNotCounted => {
+                StayCause::UnseenWrites
+            }
             Self::LocalFiles(_) => StayCause::LocalFiles,
-            Self::InContainer | Self::WritesNotCounted => StayCause::UnseenWrites,
             Self::Used => StayCause::Used,
             Self::SlowCall => StayCause::SlowCall,
             Self::Stateless => StayCause::Stateless,

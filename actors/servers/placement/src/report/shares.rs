@@ -8,15 +8,15 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::server::ServerName;
 
 use super::{PlacementReporter, has_choice_of_nodes};
-use crate::needs::LocalFiles;
 use crate::record::CopyProblem;
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum ShareTrouble {
-    Stays(String),
+    /// With the reason, and the node for a move.
+    Stays(String, String),
     TooLarge,
     CopyFails(String),
-    HasWritten,
+    HasLocalFiles(&'static str),
 }
 
 impl PlacementReporter<'_> {
@@ -28,6 +28,7 @@ impl PlacementReporter<'_> {
         first_stays: bool,
     ) -> Vec<Warning> {
         let mut people: BTreeMap<(ShareTrouble, NodeId), usize> = BTreeMap::new();
+        let mut target = None;
         for needs in self.context.shares_of(server) {
             let Some(placement) = self.context.placement_of(&needs) else {
                 continue;
@@ -35,15 +36,18 @@ impl PlacementReporter<'_> {
             let copy_problem = needs.files.as_ref().and_then(|files| files.trouble.clone());
             let trouble = match (&placement.stays, copy_problem) {
                 (Some(_), _) if first_stays && needs.uses_common_files => continue,
-                (Some(reason), _) => ShareTrouble::Stays(reason.clone()),
+                (Some(reason), _) => {
+                    let target = target.get_or_insert_with(|| self.target_of(&needs, &placement, membership));
+                    ShareTrouble::Stays(reason.clone(), target.clone())
+                }
                 (None, Some(CopyProblem::TooLarge)) => ShareTrouble::TooLarge,
                 (None, Some(CopyProblem::Failing(reason))) => ShareTrouble::CopyFails(reason),
-                _ if needs.binding() == Some(LocalFiles::Written)
-                    && has_choice_of_nodes(&needs, membership) =>
-                {
-                    ShareTrouble::HasWritten
-                }
-                _ => continue,
+                _ => match needs.binding().and_then(|files| files.of_person()) {
+                    Some(reason) if has_choice_of_nodes(&needs, membership) => {
+                        ShareTrouble::HasLocalFiles(reason)
+                    }
+                    _ => continue,
+                },
             };
             *people.entry((trouble, placement.nodes[0])).or_default() += needs.weight();
         }
@@ -71,11 +75,11 @@ fn warning(server: &ServerName, trouble: ShareTrouble, people: &str) -> Warning 
         Warning::new(WarningCode::ServerBound, WarningScope::Setup, title, reason)
     };
     match trouble {
-        ShareTrouble::Stays(reason) => {
+        ShareTrouble::Stays(reason, target) => {
             let title = format!("Some people of {server} stay with their files");
             let reason = format!("the processes of {people} cannot leave that node: {reason}");
             let advice =
-                format!("bring that node back, or run `troupe server move {server} NODE --leave-files`");
+                format!("bring that node back, or run `troupe server move {server} {target} --leave-files`");
             Warning::new(WarningCode::ServerStays, WarningScope::Server, title, reason)
                 .with_remedy(Remedy::new(RemedyAction::OpenServer, "Move server", advice))
         }
@@ -87,8 +91,8 @@ fn warning(server: &ServerName, trouble: ShareTrouble, people: &str) -> Warning 
             "have its owner make it smaller, or raise that setting",
         )),
         ShareTrouble::CopyFails(reason) => {
-            let title = format!("{server} could lose changes");
-            let reason = format!("the copy of the files of {people} is outdated: {reason}");
+            let title = format!("The copy of {server} is behind");
+            let reason = format!("the copy of the files of {people} is outdated, so their calls would fail while that node is away: {reason}");
             let remedy = Remedy::new(
                 RemedyAction::OpenNode,
                 "Check nodes",
@@ -102,13 +106,11 @@ fn warning(server: &ServerName, trouble: ShareTrouble, people: &str) -> Warning 
             )
             .with_remedy(remedy)
         }
-        ShareTrouble::HasWritten => cannot_fail_over(
-            "a process has written outside its home folder".to_owned(),
-        )
+        ShareTrouble::HasLocalFiles(reason) => cannot_fail_over(reason.to_owned())
         .with_severity(Severity::Info)
         .with_remedy(Remedy::manual(
             "Keep files in the home",
-            "have the server keep its files below HOME; the person concerned finds the write in `troupe account log`",
+            format!("run it in the sandbox, or if it keeps only caches outside HOME, run `troupe server set {server} --only-caches`"),
         )),
     }
 }

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use troupe_outbound::programs::is_for_installation;
 use troupe_outbound::runner::PackageRunner;
 use troupe_protocol::command_paths::is_relative;
+use troupe_protocol::server::DataPath;
 
 /// Programs whose first operand is the code that they run. Without a version at the end.
 const LAUNCHERS: &str = "bash bun bunx cargo dash deno dotnet go java node npm npx perl php pipx pnpm poetry python ruby sh ts-node \
@@ -80,6 +81,16 @@ impl CommandLine {
                 });
             }
         }
+        paths
+    }
+
+    /// The data paths, and last the working folder, in which a process without a sandbox may read and write anything.
+    pub fn paths_without_sandbox(&self) -> Vec<NamedPath> {
+        let mut paths = self.data_paths();
+        paths.extend(self.cwd.as_ref().map(|cwd| NamedPath {
+            named_by: DataPath::WORKING_FOLDER.to_owned(),
+            value: cwd.display().to_string(),
+        }));
         paths
     }
 

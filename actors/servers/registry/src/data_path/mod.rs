@@ -60,7 +60,7 @@ impl DataPaths<'_> {
         };
         let paths = match &operation.sandbox {
             Some(sandbox) => line.paths_outside(sandbox),
-            None => line.data_paths(),
+            None => line.paths_without_sandbox(),
         };
         CommandFiles {
             named_by: paths.into_iter().next().map(|path| path.named_by),
@@ -89,7 +89,7 @@ impl DataPaths<'_> {
         let is_carried =
             operation.sandbox.is_some() && data_path.named_by.is_some() && !data_path.binds_in_sandbox;
         // The server may have its files at another node from now on, and must not return when the setting is removed.
-        if operation.on.is_some() || operation.stateless || is_carried {
+        if operation.on.is_some() || operation.stateless || operation.only_caches || is_carried {
             data_path.node = None;
         }
         Some(data_path)
@@ -136,8 +136,11 @@ impl DataPaths<'_> {
     }
 
     fn paths_of(&self, operation: &Operation) -> Vec<NamedPath> {
-        let line = self.command_line(operation);
-        line.map(|line| line.data_paths()).unwrap_or_default()
+        match self.command_line(operation) {
+            Some(line) if operation.sandbox.is_some() => line.data_paths(),
+            Some(line) => line.paths_without_sandbox(),
+            None => Vec::new(),
+        }
     }
 
     fn paths_outside_sandbox(&self, operation: &Operation) -> Vec<NamedPath> {

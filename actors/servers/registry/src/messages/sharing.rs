@@ -7,7 +7,7 @@ use troupe_outbound::sources::PeopleInShares;
 use troupe_protocol::server::{Operation, ServerJson, ServerName};
 
 use super::{RegistryContext, RegistryHandle};
-use crate::recipe::DefaultSharing;
+use crate::recipe::{DefaultSharing, cache_folders};
 use crate::view::ListedServer;
 
 impl RegistryContext {
@@ -71,6 +71,15 @@ impl RegistryHandle {
             }
             _ if self.personal_process(name).is_some() => PeopleInShares::FurtherPeople,
             _ => PeopleInShares::Nobody,
+        }
+    }
+
+    /// The folders in the homes of a command that hold only caches.
+    pub fn cache_folders(&self, name: &ServerName) -> Vec<String> {
+        let view = self.load();
+        match view.entry(name.as_str()).zip(self.shared.sharing_facts.get()) {
+            Some((entry, facts)) => cache_folders(&entry.operation, (facts.recipes)()),
+            None => Vec::new(),
         }
     }
 

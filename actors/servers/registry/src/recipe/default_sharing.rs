@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use troupe_outbound::PersonalProcess;
 use troupe_outbound::runner::PackageRunner;
-use troupe_protocol::server::{Operation, Package, ServerJson, Transport};
+use troupe_protocol::server::{DataPath, Operation, Package, ServerJson, Transport};
 
 use super::{RecipeDetails, has_option, is_package, value_of};
 use crate::draft::missing::input_name;
@@ -35,14 +35,7 @@ impl DefaultSharing {
         let Some(command) = StoredCommand::of(operation) else {
             return Self::Stateless;
         };
-        let found = recipes.iter().find_map(|manifest| {
-            let package = manifest
-                .packages
-                .iter()
-                .find(|package| command.runs(manifest, package))?;
-            Some((manifest, package))
-        });
-        match found {
+        match command.recipe_among(recipes) {
             Some((manifest, package)) => command.sharing_by_recipe(manifest, package),
             None => command.named_data().unwrap_or_else(|| Self::PerPerson {
                 process: Arc::default(),
@@ -58,6 +51,14 @@ impl DefaultSharing {
             Self::Stateless | Self::NamedData { .. } => None,
         }
     }
+}
+
+/// The folders in a command's home that hold only caches, as far as a recipe knows.
+pub(crate) fn cache_folders(operation: &Operation, recipes: &[ServerJson]) -> Vec<String> {
+    let recipe = StoredCommand::of(operation).and_then(|command| command.recipe_among(recipes));
+    recipe.map_or_else(Vec::new, |(manifest, _)| {
+        RecipeDetails::of(manifest).cache_folders
+    })
 }
 
 /// A command without the values of its variables, which are sealed.
@@ -78,6 +79,13 @@ impl<'a> StoredCommand<'a> {
             program: command,
             args,
             runner: PackageRunner::of(command, args),
+        })
+    }
+
+    fn recipe_among<'r>(&self, recipes: &'r [ServerJson]) -> Option<(&'r ServerJson, &'r Package)> {
+        recipes.iter().find_map(|manifest| {
+            let mut packages = manifest.packages.iter();
+            Some((manifest, packages.find(|package| self.runs(manifest, package))?))
         })
     }
 
@@ -151,7 +159,8 @@ impl<'a> StoredCommand<'a> {
         let path = self.operation.data_path.as_ref()?;
         let named_by = path.named_by.clone()?;
         let is_outside_home = self.operation.sandbox.is_none() || path.binds_in_sandbox;
-        is_outside_home.then_some(DefaultSharing::NamedData { named_by })
+        (is_outside_home && named_by != DataPath::WORKING_FOLDER)
+            .then_some(DefaultSharing::NamedData { named_by })
     }
 }
 

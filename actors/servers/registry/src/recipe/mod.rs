@@ -16,6 +16,7 @@ use troupe_outbound::runner::PackageTool;
 use troupe_protocol::server::{Package, ServerJson};
 
 pub use default_sharing::DefaultSharing;
+pub(crate) use default_sharing::cache_folders;
 pub use installed::{complete_request, keeps_data_over_upgrade, without_sandbox};
 pub(crate) use pasted::{PackageUse, RecipeNeeds};
 
@@ -34,6 +35,8 @@ struct RecipeDetails {
     program: Option<String>,
     /// Whether it keeps nothing between calls, so that one process serves all people.
     is_stateless: bool,
+    /// The folders in its home that hold only caches. No answer waits for the copy of a change there.
+    cache_folders: Vec<String>,
     people: PeopleDetails,
 }
 

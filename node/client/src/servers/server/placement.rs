@@ -30,6 +30,10 @@ pub struct PlacementArgs {
     /// The process keeps files or other state, which later calls need. This is the default of a new server.
     #[arg(long, conflicts_with = "stateless", help_heading = headings::PLACEMENT)]
     no_stateless: bool,
+    /// The files that COMMAND keeps outside its private home folders are only caches or logs, or on a disk that all nodes share. They
+    /// then do not bind it to its node.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", help_heading = headings::PLACEMENT)]
+    pub only_caches: Option<bool>,
     /// Number of processes, each on another node: 1 to 64. More than 1 needs --stateless.
     #[arg(long, value_name = "N", help_heading = headings::PLACEMENT)]
     pub replicas: Option<u32>,
@@ -54,7 +58,7 @@ pub struct MoveArgs {
     /// Name or ID of the node; see `troupe node list`.
     #[arg(id = "member", value_name = "NODE")] // not the id of the flag --node, which every command has
     node: String,
-    /// Move the server although files that Troupe cannot carry stay behind. The server then answers without them.
+    /// Move the server although files that Troupe cannot carry stay behind, or its copy lacks changes. The server then answers without them.
     #[arg(long)]
     leave_files: bool,
 }
@@ -202,6 +206,7 @@ pub fn lines(operation: &Operation, placement: Option<&ServerPlacement>) -> Vec<
     }
     lines.extend(operation.on.clone().map(|on| ("only on", on)));
     lines.extend(operation.stateless.then(|| ("stateless", "yes".to_owned())));
+    lines.extend(operation.only_caches.then(|| ("only caches", "yes".to_owned())));
     lines.extend(operation.replicas.map(|count| ("replicas", count.to_string())));
     if let Some(chosen @ (McpGeneration::Legacy | McpGeneration::Modern)) = operation.generation {
         lines.push(("generation", <&str>::from(chosen).to_owned()));
@@ -220,6 +225,7 @@ fn describe_people(placement: &ServerPlacement) -> Option<String> {
 fn describe_second(placement: &ServerPlacement) -> Option<String> {
     let node = placement.second.as_ref()?;
     Some(match placement.copied_at {
+        _ if placement.is_copy_behind => format!("{node} (lacks some answered changes)"),
         Some(at) => format!("{node} (files copied {})", ago(at)),
         None => node.clone(),
     })

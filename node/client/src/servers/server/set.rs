@@ -199,6 +199,7 @@ impl SetArgs {
             accounts: self.accounts,
             token_audience: self.token_audience,
             stateless: self.placement.is_stateless(),
+            only_caches: self.placement.only_caches,
             on: self.placement.on,
             replicas: self.placement.replicas,
             memory_bytes_max: self.placement.memory,

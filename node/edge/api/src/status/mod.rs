@@ -72,12 +72,14 @@ async fn show_status(State(state): State<ApiState>, caller: Caller) -> Json<Node
 pub(crate) async fn warnings_for(state: &ApiState, principal: &Principal) -> Vec<Attention> {
     let mut warnings = findings::warnings(state, principal).await;
     warnings.extend(descendant_keys::warnings(state, principal).await);
-    let (settings, balance, memory) = tokio::join!(
+    let (settings, balance, memory, takeovers) = tokio::join!(
         settings::warning(state),
         state.placement.balance_note(),
-        state.placement.memory_warnings()
+        state.placement.memory_warnings(),
+        state.placement.takeover_warnings()
     );
     warnings.extend(memory);
+    warnings.extend(takeovers);
     warnings.extend(settings);
     warnings.extend(balance);
     warnings.extend(confinement::warnings(state).await);

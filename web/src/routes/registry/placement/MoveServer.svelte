@@ -45,7 +45,7 @@
   {#if wasRefused}
     <div>
       <label class="flex items-center gap-2 font-medium"><input type="checkbox" aria-describedby="{id}-hint" bind:checked={leavesFiles} />Leave the files behind</label>
-      <p id="{id}-hint" class="hint">The files stay on {nodes.join(", ")}, and the server answers without them.</p>
+      <p id="{id}-hint" class="hint">The server answers without the files and changes that only its former node has.</p>
     </div>
   {/if}
 </Confirm>

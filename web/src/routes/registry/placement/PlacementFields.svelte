@@ -22,6 +22,11 @@
       <label class="label" for="{id}-replicas">Replicas, each on another node</label>
       <input id="{id}-replicas" class="field w-40 tabular-nums" type="number" min="1" max="64" step="1" placeholder="1" bind:value={form.replicas} />
     </div>
+  {:else}
+    <div>
+      <label class="flex items-center gap-2 text-sm font-medium"><input type="checkbox" aria-describedby="{id}-caches-hint" bind:checked={form.onlyCaches} />Only caches</label>
+      <p id="{id}-caches-hint" class="hint">Its files outside private home folders are only caches or logs, or on a disk that all nodes share. The server may leave them when it moves.</p>
+    </div>
   {/if}
   <div>
     <label class="label" for="{id}-memory">Memory limit in MB</label>

@@ -13,7 +13,7 @@
     Reason: placement.reason,
     "Moving to": placement.moving_to,
     "Home node": placement.home,
-    "Second node": placement.second,
+    "Second node": placement.second && `${placement.second}${placement.is_copy_behind ? " (lacks some answered changes)" : ""}`,
     "Files last copied": placement.copied_at && moment(placement.copied_at),
     "Bound by": placement.bound_by,
     Failover: !placement.bound_by && placement.on_failure,

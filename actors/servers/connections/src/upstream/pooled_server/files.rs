@@ -1,5 +1,5 @@
-//! What a connection does for the files of its process: calls wait while the files are copied, writes to disks are noticed, and the
-//! process has time to save before it is stopped.
+//! What a connection does for the files of its process: calls wait while the files are copied, answers wait until their writes are
+//! safe, and the process has time to save before it is stopped.
 
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -7,12 +7,13 @@ use std::time::Duration;
 use tokio::time::Instant;
 use troupe_cluster::ClusterHandle;
 use troupe_processes::single_process::SingleProcess;
+use troupe_runtime::boxed;
 use troupe_server_log::LogRing;
 
 use crate::upstream::connection_key::ConnectionIdentity;
-use crate::upstream::processes::ServerProcesses;
 use crate::upstream::processes::disk_writes::{DiskWrites, WriteCause};
 use crate::upstream::processes::running_calls::{RunningCall, RunningCalls};
+use crate::upstream::processes::{ServerProcesses, WriteEvidence};
 
 /// How long after a change a process keeps running. Callers wait as long when its server moves or restarts.
 const LATE_SAVE_WINDOW: Duration = Duration::from_secs(2);
@@ -20,6 +21,8 @@ const LEASE_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 
 pub(in crate::upstream) struct ProcessFiles {
     single_process: Arc<SingleProcess>,
+    /// How the name of its home ends, unless that ends with the process.
+    home_owner: Option<String>,
     /// The calls of all connections whose processes share a home with this one's.
     pub calls_in_home: Arc<RunningCalls>,
     disk_writes: Mutex<DiskWrites>,
@@ -33,29 +36,44 @@ pub(in crate::upstream) struct ProcessFiles {
 
 /// A call that a process works on.
 pub(super) struct CallAtProcess<'a> {
-    /// Present while the end of the call has to be checked for writes.
-    watched: Option<&'a ProcessFiles>,
-    /// Present unless the call only reads.
-    changed: Option<&'a ProcessFiles>,
-    _running: RunningCall<'a>,
+    files: &'a ProcessFiles,
+    may_change: bool,
+    is_watched: bool,
+    running: RunningCall<'a>,
 }
 
 impl CallAtProcess<'_> {
-    /// Returns whether the process has written to a disk.
-    pub fn end(mut self) -> bool {
-        let watched = self.watched.take();
-        watched.is_some_and(|files| files.disk_writes.lock().call_ends(&files.single_process))
+    /// Returns when no failover can lose what the call has written. Otherwise, the reason why its answer must not leave.
+    pub async fn secure_writes(self) -> Result<(), String> {
+        let files = self.files;
+        let began = self.running.began;
+        let is_checked = self.is_watched && self.may_change;
+        // The call must not count as running in its own copy.
+        drop(self);
+        if is_checked && files.disk_writes.lock().check(&files.single_process).is_some() {
+            boxed(|| files.check_writes()).await?;
+        }
+        if let Some(owner) = files.copied_home()
+            && let Some(homes) = files.processes.home_manager()?
+        {
+            homes.before_answer(&files.processes.unit, owner, began).await?;
+        }
+        Ok(())
     }
 }
 
 impl Drop for CallAtProcess<'_> {
     /// The next check finds the writes of a call that was given up.
     fn drop(&mut self) {
-        if let Some(files) = self.changed {
+        let files = self.files;
+        if self.may_change {
             *files.last_changed_at.lock() = Some(Instant::now());
         }
-        if let Some(files) = self.watched {
-            files.disk_writes.lock().call_ends(&files.single_process);
+        if self.is_watched {
+            files
+                .disk_writes
+                .lock()
+                .call_ends(&files.single_process, self.may_change);
         }
     }
 }
@@ -69,6 +87,7 @@ impl ProcessFiles {
     ) -> Self {
         Self {
             single_process,
+            home_owner: owner.keeps_home().then(|| owner.home_owner()),
             calls_in_home: processes.calls_of(&owner.home_owner()),
             disk_writes: Mutex::default(),
             checking_writes: tokio::sync::Mutex::default(),
@@ -78,58 +97,85 @@ impl ProcessFiles {
         }
     }
 
+    fn copied_home(&self) -> Option<&str> {
+        self.processes
+            .has_copied_homes()
+            .then_some(self.home_owner.as_deref()?)
+    }
+
     pub(super) async fn begin_call(&self, may_change: bool) -> CallAtProcess<'_> {
+        if let Some(owner) = self.copied_home()
+            && let Ok(Some(homes)) = self.processes.home_manager()
+        {
+            homes.before_call(&self.processes.unit, owner).await;
+        }
         let running = self.calls_in_home.begin().await;
         let mut watched = None;
-        if self.processes.watches_writes()
-            && may_change
-            && let Some(process) = self.single_process.ids().last()
-        {
-            self.disk_writes
-                .lock()
-                .call_begins(*process, &self.single_process);
-            watched = Some(self);
+        if self.processes.watches_writes() {
+            watched = self.single_process.ids().pop();
         }
-        CallAtProcess {
-            watched,
-            changed: may_change.then_some(self),
-            _running: running,
+        let call = CallAtProcess {
+            files: self,
+            may_change,
+            is_watched: watched.is_some(),
+            running,
+        };
+        let unmeasured = watched.and_then(|process| {
+            let mut writes = self.disk_writes.lock();
+            writes.call_begins(process, &self.single_process, may_change)
+        });
+        if let Some(baseline) = unmeasured {
+            let measured = boxed(|| baseline.with_home_sizes(&self.single_process)).await;
+            self.disk_writes.lock().explained(measured);
         }
+        call
     }
 
     /// Comes before the input of a process is closed. A server may save after its answer, and many end as soon as their input does.
     pub(super) async fn wait_for_late_writes(&self, cluster: &ClusterHandle) {
-        let Some(changed_at) = *self.last_changed_at.lock() else {
-            return;
-        };
+        let changed_at = *self.last_changed_at.lock();
         // Without a lease, another node may run the server.
         while cluster.holds_lease() && !self.single_process.ids().is_empty() {
-            if changed_at.elapsed() >= LATE_SAVE_WINDOW {
+            if changed_at.is_none_or(|at| at.elapsed() >= LATE_SAVE_WINDOW) {
                 // Only a process that still runs shows its writes. They may bind the server, and so stop its move.
-                return self.check_writes().await;
+                let _ = self.check_writes().await;
+                return;
             }
             tokio::time::sleep(LEASE_CHECK_INTERVAL).await;
         }
     }
 
-    /// Reports the process's writes to a disk, unless they are no state.
-    pub async fn check_writes(&self) {
+    /// Reports the process's writes to a disk, unless they are no state. Returns why that has failed.
+    pub async fn check_writes(&self) -> Result<(), String> {
         let _turn = self.checking_writes.lock().await;
         if !self.processes.watches_writes() {
-            return;
+            return Ok(());
         }
         let Some(baseline) = self.disk_writes.lock().check(&self.single_process) else {
-            return;
+            return Ok(());
         };
         // Only this log names the file, because the name may be a caller's private data.
-        let written = match baseline.cause_of_writes(&self.single_process).await {
-            WriteCause::NoState(until) => return self.disk_writes.lock().explained(until),
-            WriteCause::File(path) => path.display().to_string(),
-            WriteCause::Unknown => "a file that Troupe cannot name".to_owned(),
+        let (evidence, written) = match baseline.cause_of_writes(&self.single_process).await {
+            WriteCause::NoState(until) => {
+                self.disk_writes.lock().explained(until);
+                return Ok(());
+            }
+            WriteCause::File(path) => (WriteEvidence::Seen, format!("to {}", path.display())),
+            WriteCause::Unknown => (
+                WriteEvidence::Seen,
+                "to a file that Troupe cannot name".to_owned(),
+            ),
+            WriteCause::Unclear => (
+                WriteEvidence::Unseen,
+                "more than its home folder shows".to_owned(),
+            ),
         };
         self.log.note(&format!(
-            "the process has written to {written} during or after a call; other nodes do not have that file"
+            "the process has written {written} during or after a call; other nodes do not have such files"
         ));
-        self.processes.report_writes().await;
+        match self.processes.home_manager()? {
+            Some(homes) => homes.has_written(&self.processes.unit, evidence).await,
+            None => Ok(()),
+        }
     }
 }

@@ -23,7 +23,6 @@ use troupe_runtime::trace::export::AttributeValue;
 use troupe_runtime::{Deadline, boxed, trace};
 
 use super::circuit::{CallOutcome, CircuitTransition};
-use super::files::CallAtProcess;
 use super::messages::UpstreamMessage;
 use super::session_use::CallInSession;
 use super::trace_step::traced;
@@ -379,15 +378,17 @@ impl PooledServer {
                 trace: self.system.traces().outgoing(),
             };
             let mut at_process = None;
-            if connection.is_process() && CALLS.contains(&method) {
-                at_process = Some(self.begin_call_at_process(outgoing.tool()).await);
+            if connection.is_process() && is_work(method) {
+                at_process = Some(self.files.begin_call(self.may_change_files(outgoing)).await);
             }
             let answered = connection.call(&call).await;
             abandon.disarm();
             let answered = refusals::with_refusals(self, &connection, &call, answered);
-            // Before the answer, so that the server does not fail over without what it has acknowledged.
-            if at_process.is_some_and(CallAtProcess::end) {
-                boxed(|| self.files.check_writes()).await;
+            if let Some(call) = at_process
+                && answered.is_ok()
+                && let Err(reason) = call.secure_writes().await
+            {
+                return (CallOutcome::Nothing, Err(self.unsecured(outgoing, &reason)));
             }
             match answered {
                 // The server has not executed the call: its tool names other headers than in the last list.
@@ -411,6 +412,24 @@ impl PooledServer {
                 Err(TransportFailure::NotSent(_)) if connection.connection_context.is_gone() => {}
                 Err(failure) => return boxed(|| self.report_failure(failure, &connection, outgoing)).await,
             }
+        }
+    }
+
+    /// A task does its work between the requests about it.
+    fn may_change_files(&self, outgoing: &OutgoingRequest<'_>) -> bool {
+        match outgoing.tool() {
+            Some(tool) => !self.lists.is_read_only(tool),
+            None => !CALLS.contains(&outgoing.method),
+        }
+    }
+
+    /// The error in the place of an answer whose writes a failover could lose.
+    fn unsecured(&self, outgoing: &OutgoingRequest<'_>, reason: &str) -> UpstreamError {
+        let reason = format!("it may have run, but the other nodes do not know of its changes ({reason})");
+        UpstreamError::OutcomeUnknown {
+            server: self.name.clone(),
+            tool: outgoing.tool().unwrap_or(outgoing.method).to_owned(),
+            reason: Failure::described(reason).into(),
         }
     }
 
@@ -468,8 +487,7 @@ impl PooledServer {
 
     /// What the server's headers say about the caller. Lists are shared, so they never depend on a client's headers.
     fn caller_headers(&self, connection: &Connection, id: u64, method: &str) -> Option<Box<CallerHeaders>> {
-        let passes =
-            !connection.pass_headers.is_empty() && (CALLS.contains(&method) || method.starts_with("tasks/"));
+        let passes = !connection.pass_headers.is_empty() && is_work(method);
         if !passes && !connection.has_caller_placeholder {
             return None;
         }
@@ -544,6 +562,11 @@ impl PooledServer {
             }
         })
     }
+}
+
+/// Whether a request is a call, or about the task of one.
+fn is_work(method: &str) -> bool {
+    CALLS.contains(&method) || method.starts_with("tasks/")
 }
 
 /// Whether a server reports that headers named by its tool's schema are missing or have another value (2026-07-28,

@@ -31,7 +31,7 @@ enum Admission {
 /// A call that runs until this is dropped.
 pub(in crate::upstream) struct RunningCall<'a> {
     calls: &'a RunningCalls,
-    began: Instant,
+    pub began: Instant,
 }
 
 /// New calls wait until this is dropped.
@@ -78,6 +78,10 @@ impl RunningCalls {
         Some(held)
     }
 
+    pub fn is_idle(&self) -> bool {
+        self.state.lock().began.is_empty()
+    }
+
     fn admit(&self, admission: Admission) {
         let mut state = self.state.lock();
         state.admission = admission;
@@ -89,7 +93,7 @@ impl RunningCalls {
     async fn idle(&self) {
         loop {
             let changed = self.changed.notified();
-            if self.state.lock().began.is_empty() {
+            if self.is_idle() {
                 return;
             }
             changed.await;

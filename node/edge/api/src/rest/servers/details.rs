@@ -134,7 +134,7 @@ pub(super) async fn detail_of(
         }
         // As in the console, nodes are shown to operators.
         if caller.principal.may(Role::Operator) {
-            detail.placement = state.placement.describe(name);
+            detail.placement = state.placement.describe(name).await;
             detail.cannot_allow_hosts =
                 sandbox.is_some() && !state.upstreams.sandboxes().can_allow_hosts().await;
         }

@@ -236,10 +236,11 @@ impl LocalServers<'_> {
         HomeProcesses { calls, servers }
     }
 
-    /// Reports writes to disks during the calls that were not checked before their answer.
+    /// Reports writes to disks between calls.
     pub async fn check_writes(self, unit: &PlacementUnit) {
         for connection in self.connection_pool.connections_in(unit) {
-            connection.files.check_writes().await;
+            // The next check tries again.
+            let _ = connection.files.check_writes().await;
         }
     }
 

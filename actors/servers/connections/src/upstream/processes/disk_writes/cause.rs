@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use super::{WriteBaseline, WriteCounters, bytecode, home};
+use super::home::HomeFile;
+use super::{CounterFiles, WriteBaseline, WriteCounters, bytecode, home};
 use crate::upstream::processes::process_tree::with_descendants;
 use troupe_processes::single_process::SingleProcess;
 use troupe_runtime::blocking;
@@ -14,6 +15,8 @@ const PAGE_BYTES: u64 = 4_096;
 /// The counters do not add up while a file is being written, or output is on its way.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const LOOKS_MAX: usize = 20;
+/// Each doubles the sums that are tried.
+const APPENDED_FILES_MAX: usize = 6;
 
 /// Why a process has written to a disk.
 #[derive(Debug)]
@@ -22,92 +25,131 @@ pub(in crate::upstream) enum WriteCause {
     NoState(WriteBaseline),
     /// It has changed this file.
     File(PathBuf),
+    /// It has changed a file outside its home.
     Unknown,
+    /// It has changed its home, which does not account for all that it has written.
+    Unclear,
 }
 
 impl WriteBaseline {
+    /// Adds the sizes that the files of the personal home have now.
+    pub async fn with_home_sizes(mut self, output: &SingleProcess) -> Self {
+        let Some(home) = output.personal_home.lock().clone() else {
+            return self;
+        };
+        let measuring = blocking(move || home::sizes_of(&home::files_in(&home, usize::MAX)));
+        self.home_sizes = measuring.await.ok().map(Arc::new);
+        self
+    }
+
     /// The cause of the writes since this moment.
     pub async fn cause_of_writes(self, output: &Arc<SingleProcess>) -> WriteCause {
         let mut earlier = None;
+        let mut cause = WriteCause::Unknown;
         for _ in 0..LOOKS_MAX {
             let output = Arc::clone(output);
-            let Ok((counters, cause)) = blocking(move || self.look(&output)).await else {
+            let baseline = self.clone();
+            let Ok((counters, found)) = blocking(move || baseline.look(&output)).await else {
                 break;
             };
-            if !matches!(cause, WriteCause::Unknown) || earlier == Some(counters) {
-                return cause;
+            cause = found;
+            if !matches!(cause, WriteCause::Unknown | WriteCause::Unclear) || earlier == Some(counters) {
+                break;
             }
             earlier = Some(counters);
             tokio::time::sleep(POLL_INTERVAL).await;
         }
-        WriteCause::Unknown
+        cause
     }
 
     /// Blocks.
-    fn look(&self, output: &SingleProcess) -> (WriteCounters, WriteCause) {
+    fn look(mut self, output: &SingleProcess) -> (WriteCounters, WriteCause) {
         let tree = with_descendants(self.process);
-        let counters = WriteCounters::of(&tree, output);
+        let counters = CounterFiles::of(&tree).read(output);
         let home = output.personal_home.lock().clone();
-        let open = tree
+        let is_in_home = |file: &PathBuf| home.as_ref().is_some_and(|home| file.starts_with(home));
+        let mut open = tree
             .iter()
-            .flat_map(|process| changed_open_files(*process, self.files_after));
-        let (open_in_home, mut open_elsewhere): (Vec<_>, Vec<_>) =
-            open.partition(|file| home.as_ref().is_some_and(|home| file.starts_with(home)));
-        if let Some(file) = open_elsewhere.pop() {
+            .flat_map(|process| changed_open_files(*process, self.quiet_until));
+        if let Some(file) = open.find(|file| !is_in_home(file)) {
             return (counters, WriteCause::File(file));
         }
         let written = WriteCounters {
             disk_bytes: counters.disk_bytes.wrapping_sub(self.counters.disk_bytes),
             passed_bytes: counters.passed_bytes.wrapping_sub(self.counters.passed_bytes),
         };
-        let mut until = Self { counters, ..*self };
+        self.counters = counters;
         if written.passed_bytes == 0 {
-            return (counters, WriteCause::NoState(until));
+            return (counters, WriteCause::NoState(self));
         }
         let caches = bytecode::written_after(&tree, self.files_after);
         let sizes: Vec<u64> = caches.iter().map(|cache| cache.bytes).collect();
         if let Some(newest) = caches.first()
             && are_only_caches(written, &sizes)
         {
-            until.files_after = newest.written_at;
-            return (counters, WriteCause::NoState(until));
+            self.files_after = newest.written_at;
+            return (counters, WriteCause::NoState(self));
         }
-        let cause = home.map_or(WriteCause::Unknown, |home| {
-            until.cause_beside_home(&home, &tree, written, sizes, !open_in_home.is_empty())
-        });
+        let cause = match home {
+            Some(home) => self.cause_beside_home(&home, &tree, written, &sizes),
+            None => WriteCause::Unknown,
+        };
         (counters, cause)
     }
 
-    /// `sizes` are those of new caches. A file that stays open may be changed in place, any number of times. Blocks.
+    /// Blocks.
     fn cause_beside_home(
         mut self,
         home: &Path,
         tree: &[u32],
         written: WriteCounters,
-        mut sizes: Vec<u64>,
-        has_open_file: bool,
+        caches: &[u64],
     ) -> WriteCause {
-        if let Some(file) = home::changed_beside_programs(tree, home, self.files_after) {
+        if let Some(file) = home::changed_beside_programs(tree, home, self.quiet_until) {
             return WriteCause::File(file);
         }
-        let changed = home::changed_in(home, usize::MAX, self.files_after);
-        sizes.extend(changed.iter().map(|file| file.bytes));
-        let is_explained =
-            has_open_file || fits_into(written, &sizes) || changed.iter().any(home::ChangedFile::is_database);
-        match changed.iter().map(|file| file.written_at).max() {
-            Some(newest) if is_explained => {
-                self.files_after = newest;
-                WriteCause::NoState(self)
-            }
-            _ => WriteCause::Unknown,
+        let files = home::files_in(home, usize::MAX);
+        let former_bytes = |file: &HomeFile| self.home_sizes.as_ref()?.get(&file.path).copied();
+        let is_changed = |file: &&HomeFile| {
+            file.written_at > self.files_after || former_bytes(file).is_some_and(|bytes| bytes != file.bytes)
+        };
+        let changed: Vec<&HomeFile> = files.iter().filter(is_changed).collect();
+        let Some(newest) = changed.iter().map(|file| file.written_at).max() else {
+            return WriteCause::Unknown;
+        };
+        let in_home = changed
+            .iter()
+            .map(|file| (former_bytes(file).unwrap_or(0), file.bytes));
+        let sizes: Vec<(u64, u64)> = in_home.chain(caches.iter().map(|bytes| (0, *bytes))).collect();
+        if !account_for(written, &sizes) {
+            return WriteCause::Unclear;
         }
+        self.files_after = newest;
+        self.home_sizes = Some(Arc::new(home::sizes_of(&files)));
+        WriteCause::NoState(self)
     }
 }
 
-/// Whether files of these sizes can hold all that was written, by either counter.
-fn fits_into(written: WriteCounters, sizes: &[u64]) -> bool {
-    let pages = sizes.iter().map(|bytes| bytes.next_multiple_of(PAGE_BYTES));
-    written.passed_bytes <= sizes.iter().sum::<u64>() || written.disk_bytes <= pages.sum::<u64>()
+/// Whether files with these former and present sizes make up all that was written, if each was either replaced or appended to. A
+/// database is changed in place, so it leaves open whether another file was written too.
+fn account_for(written: WriteCounters, sizes: &[(u64, u64)]) -> bool {
+    let whole_bytes: u64 = sizes.iter().map(|(_, bytes)| bytes).sum();
+    let page_bytes: u64 = sizes
+        .iter()
+        .map(|(_, bytes)| bytes.next_multiple_of(PAGE_BYTES))
+        .sum();
+    // Pipes and some sockets add to what is passed, but no page.
+    if written.passed_bytes >= whole_bytes && written.disk_bytes <= page_bytes {
+        return true;
+    }
+    let grown = sizes
+        .iter()
+        .filter(|(former, bytes)| (1..=*bytes).contains(former));
+    let mut possible = vec![whole_bytes];
+    for (former, _) in grown.take(APPENDED_FILES_MAX) {
+        possible.extend(possible.clone().into_iter().map(|bytes| bytes - former));
+    }
+    possible.contains(&written.passed_bytes)
 }
 
 /// Whether the newest of these files make up all that was written; the older ones may precede the baseline. Either counter proves
@@ -163,7 +205,35 @@ mod tests {
         assert!(are_only_caches(written(40_960, 5_100), &caches), "with metadata");
         assert!(!are_only_caches(written(20_480, 5_171), &caches));
         assert!(!are_only_caches(written(4_096, 1), &[]));
-        assert!(fits_into(written(4_096, 108), &[100]), "with a pipe");
-        assert!(!fits_into(written(8_192, 105), &[100]));
+    }
+
+    #[test]
+    fn a_small_file_beside_a_home_is_not_overlooked() {
+        for (disk_bytes, passed_bytes, sizes, is_accounted, case) in [
+            (4_096, 108, &[(90, 100)][..], true, "replaced, with a pipe"),
+            (8_192, 105, &[(90, 100)], false, "replaced, and another file"),
+            (4_096, 10, &[(1_000_000, 1_000_010)], true, "appended"),
+            (
+                8_192,
+                15,
+                &[(1_000_000, 1_000_010)],
+                false,
+                "appended, and another file",
+            ),
+            (
+                8_192,
+                110,
+                &[(5_000, 5_010), (90, 100)],
+                true,
+                "appended, and replaced",
+            ),
+            (16_384, 12_800, &[(81_920, 81_920)], false, "a database"),
+        ] {
+            let written = WriteCounters {
+                disk_bytes,
+                passed_bytes,
+            };
+            assert_eq!(account_for(written, sizes), is_accounted, "{case}");
+        }
     }
 }

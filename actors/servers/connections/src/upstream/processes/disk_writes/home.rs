@@ -1,34 +1,30 @@
 //! Whether a process has written only to its personal home, which Troupe carries. The system does not tell where a process writes, so
 //! the home must account for the bytes, and the other places in which servers keep files must be unchanged. All of this blocks.
 
-use std::fs::{self, File};
-use std::io::Read;
+use std::collections::HashMap;
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 const ENTRIES_MAX: usize = 20_000;
 /// How far below the folder of a script, or a working directory, changes are looked for.
 const LEVELS_BESIDE_PROGRAM: usize = 2;
-const SQLITE_HEADER: &[u8; 16] = b"SQLite format 3\0";
 
-pub(super) struct ChangedFile {
+pub(super) type FileSizes = HashMap<PathBuf, u64>;
+
+pub(super) struct HomeFile {
     pub path: PathBuf,
     pub bytes: u64,
     pub written_at: SystemTime,
 }
 
-impl ChangedFile {
-    /// A database writes each change twice, and deletes its journal.
-    pub fn is_database(&self) -> bool {
-        let mut header = [0; SQLITE_HEADER.len()];
-        let read = File::open(&self.path).and_then(|mut file| file.read_exact(&mut header));
-        read.is_ok() && header == *SQLITE_HEADER
-    }
+pub(super) fn sizes_of(files: &[HomeFile]) -> FileSizes {
+    files.iter().map(|file| (file.path.clone(), file.bytes)).collect()
 }
 
-/// The files in a folder that were changed after a time, down to this many levels.
-pub(super) fn changed_in(folder: &Path, levels: usize, after: SystemTime) -> Vec<ChangedFile> {
-    let mut changed = Vec::new();
+/// The files in a folder, down to this many levels.
+pub(super) fn files_in(folder: &Path, levels: usize) -> Vec<HomeFile> {
+    let mut files = Vec::new();
     let mut folders = vec![(folder.to_owned(), levels)];
     let mut entries_left = ENTRIES_MAX;
     while let Some((folder, levels)) = folders.pop() {
@@ -44,9 +40,8 @@ pub(super) fn changed_in(folder: &Path, levels: usize, after: SystemTime) -> Vec
                 folders.push((entry.path(), levels - 1));
             } else if metadata.is_file()
                 && let Ok(written_at) = metadata.modified()
-                && written_at > after
             {
-                changed.push(ChangedFile {
+                files.push(HomeFile {
                     path: entry.path(),
                     bytes: metadata.len(),
                     written_at,
@@ -54,7 +49,7 @@ pub(super) fn changed_in(folder: &Path, levels: usize, after: SystemTime) -> Vec
             }
         }
     }
-    changed
+    files
 }
 
 /// A changed file outside the home: beside the script of one of these processes, or in its working directory.
@@ -78,9 +73,9 @@ pub(super) fn changed_beside_programs(processes: &[u32], home: &Path, after: Sys
         folders.push(cwd);
     }
     folders.retain(|folder| !folder.starts_with(home));
-    let changed = folders
+    let files = folders
         .iter()
-        .flat_map(|folder| changed_in(folder, LEVELS_BESIDE_PROGRAM, after));
-    let mut paths = changed.map(|file| file.path);
+        .flat_map(|folder| files_in(folder, LEVELS_BESIDE_PROGRAM));
+    let mut paths = files.filter(|file| file.written_at > after).map(|file| file.path);
     paths.find(|path| !super::bytecode::is_cache(path))
 }

@@ -1,0 +1,64 @@
+//! What the connections to servers ask before a process starts, and around each call.
+
+use futures::future::BoxFuture;
+use tokio::time::Instant;
+use troupe_connections::upstream::{HomeManager, WriteEvidence};
+use troupe_protocol::cluster::PlacementUnit;
+
+use super::snapshot;
+use crate::context::PlacementContext;
+use crate::error::PlacementError;
+
+impl PlacementContext {
+    fn reason_of(&self, error: PlacementError) -> String {
+        match error {
+            PlacementError::Cluster(error) => self.cluster.describe(&error),
+            error => error.to_string(),
+        }
+    }
+}
+
+impl HomeManager for PlacementContext {
+    fn before_start<'a>(&'a self, unit: &'a PlacementUnit) -> BoxFuture<'a, Result<(), String>> {
+        Box::pin(async move {
+            let preparing = async {
+                self.acquirer().wait_until_ready(unit).await?;
+                self.acquirer().bind_if_writes_are_unseen(unit).await
+            };
+            preparing.await.map_err(|error| self.reason_of(error))?;
+            let taken = snapshot::take_before_changed_package(self, unit).await;
+            taken.map_err(|error| {
+                format!("its package has changed, and its home folder cannot be copied for the undo: {error}")
+            })
+        })
+    }
+
+    fn has_written<'a>(
+        &'a self,
+        unit: &'a PlacementUnit,
+        evidence: WriteEvidence,
+    ) -> BoxFuture<'a, Result<(), String>> {
+        Box::pin(async move {
+            let noted = self.acquirer().note_writes(unit, evidence).await;
+            noted.map_err(|error| self.reason_of(error))
+        })
+    }
+
+    fn before_call<'a>(&'a self, unit: &'a PlacementUnit, owner: &'a str) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            self.answers().before_call(unit, owner).await;
+        })
+    }
+
+    fn before_answer<'a>(
+        &'a self,
+        unit: &'a PlacementUnit,
+        owner: &'a str,
+        call_began: Instant,
+    ) -> BoxFuture<'a, Result<(), String>> {
+        Box::pin(async move {
+            let secured = self.answers().before_answer(unit, owner, call_began).await;
+            secured.map_err(|error| self.reason_of(error))
+        })
+    }
+}

@@ -1,1 +1,0 @@
-import{Br as e,bi as r,gi as n}from"./index-CTCcWi5t.js";import{t}from"./PageFrame-BQqnEFVY.js";import{t as i}from"./KeyList-DbVsC32v.js";function a(a){e(`19bzorp`,e=>{n(()=>{r.title=`My API keys and clients · Troupe`})}),t(a,{title:`My API keys and clients`,children:(e,r)=>{i(e,{})},$$slots:{default:!0}})}export{a as default};

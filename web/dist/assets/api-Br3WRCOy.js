@@ -1,1 +1,0 @@
-import{Qn as e,Xn as t,Yn as n,kn as r,tr as i}from"./index-CTCcWi5t.js";var a=500,o={list:(e,n)=>t(`/virtual`,{search:e,limit:a},n),detail:(n,r)=>t(e`/virtual/${n}`,void 0,r),put:(t,n)=>i(e`/virtual/${t}`,n),remove:t=>n(e`/virtual/${t}`)},s=e=>r.addressOf(e.path);export{o as n,s as t};

@@ -1,1 +1,0 @@
-import{_n as e,gn as t,vi as n}from"./index-CTCcWi5t.js";function r(r,i){let a=t(),o=()=>void a.load(i);return n(()=>{o();let t=typeof r==`number`?r:r();if(t!==null)return e(t,o,a)}),Object.assign(a,{read:o})}export{r as t};
