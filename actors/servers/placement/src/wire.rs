@@ -27,8 +27,8 @@ use crate::record::{FilesRecord, HomeCopy};
 /// The response depends on the variant of the request, so each variant has a function here that names its type.
 pub(crate) const METHOD: &str = "server_placement";
 /// Has the second node store the newest version of a home, with some of its blobs. From format 7 on.
-pub(crate) const KEEP_NEWEST: Rpc<(AsJson<(PlacementUnit, NewestVersion)>, Vec<EnclosedBlob>), ()> =
-    Rpc::new("home_version");
+pub(crate) const KEEP_NEWEST: Rpc<VersionWithBlobs, ()> = Rpc::new("home_version");
+type VersionWithBlobs = (AsJson<(PlacementUnit, NewestVersion)>, Vec<EnclosedBlob>);
 const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
 /// So that the reports fit into one message.
 const REPORTS_AT_ONCE_MAX: usize = 200;

@@ -200,6 +200,10 @@ mod tests {
 
     type Work = fn(&Path);
 
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "the clock of file times cannot be paused"
+    )]
     fn tracked_home(watcher: &Arc<FolderWatcher>) -> (tempfile::TempDir, PathBuf, ChangeTracker) {
         let root = tempfile::tempdir().unwrap();
         let home = root.path().join("1-ada/home");

@@ -279,6 +279,7 @@ impl BlockingRead {
 
     /// Each change after the listing gets at least this time. Two changes within a tick may give a file the same time, so paused
     /// processes stay so until the next one.
+    #[expect(clippy::disallowed_methods, reason = "files are read on a blocking thread")]
     fn listing_time(&self) -> SystemTime {
         let tick = file_clock();
         if self.kind == ReadingKind::Unpaused || self.processes.is_empty() {
