@@ -70,6 +70,37 @@ async fn a_working_folder_and_unseen_writes_bind_a_server_until_its_files_are_de
 }
 
 #[tokio::test]
+async fn an_addition_to_a_file_from_the_start_binds_a_server_also_after_a_declaration_is_taken_back() {
+    let script = format!(
+        r#"echo started >> calls; while IFS= read -r line; do
+             case $line in *tools/call*) echo called >> calls;; esac; printf '%s\n' "$line"
+           done | {}"#,
+        notes::PROGRAM
+    );
+    let mut cluster = Cluster::start(2).await;
+    let steps = async |cluster: &mut Cluster| {
+        let node = &cluster.nodes[0];
+        // Its own note goes nowhere.
+        let options = ["--env", "HOME=/nonexistent"];
+        node.add_server_with("adding", &options, &["sh", "-c", &script].map(str::to_owned))
+            .await;
+        assert!(placement_of(cluster, "adding").await["bound_by"].is_null());
+        first_answer(&node.api, "adding", "write", &json!({ "text": "a" })).await;
+        let is_bound = |placement: &Value| placement["bound_by"].to_string().contains("has written");
+        cluster.wait_placement("adding", "bound", is_bound).await;
+
+        node.cli(&["server", "set", "adding", "--only-caches"]).await.ok();
+        first_answer(&node.api, "adding", "work", &json!({})).await;
+        cluster.wait_stable().await;
+        node.cli(&["server", "set", "adding", "--only-caches=false"])
+            .await
+            .ok();
+        cluster.wait_placement("adding", "bound again", is_bound).await;
+    };
+    cluster.explained(steps).await;
+}
+
+#[tokio::test]
 async fn no_failover_is_promised_until_a_second_node_has_the_program() {
     let folder = tempfile::tempdir().unwrap();
     let [first, second] = ["first", "second"].map(|name| folder.path().join(name));

@@ -294,7 +294,7 @@ impl ServerRequirements {
 
     /// Why another node cannot get its private home folders now.
     pub fn home_out_of_reach(&self, membership: &Membership) -> Option<&'static str> {
-        const NO_COPY: &str = "no other node has a copy of its files";
+        const NO_COPY: &str = "no node that is up has a copy of its files";
         if !self.is_carried() {
             return None;
         }

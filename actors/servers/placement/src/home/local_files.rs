@@ -133,10 +133,13 @@ impl FilesAcquirer<'_> {
         Ok(())
     }
 
-    /// A server whose files were declared caches must not return to them when that is taken back.
+    /// A server that has left its declared caches behind must not return to them when the declaration is taken back.
     pub async fn forget_declared_caches(self, name: &PlacementUnit) -> Result<(), PlacementError> {
         let needs = self.context.needs(name);
-        let Some(needs) = needs.filter(|needs| needs.only_caches && needs.written_on.is_some()) else {
+        let is_elsewhere = |node| node != self.context.own;
+        let Some(needs) =
+            needs.filter(|needs| needs.only_caches && needs.written_on.is_some_and(is_elsewhere))
+        else {
             return Ok(());
         };
         let forget = |files: &mut FilesRecord| {

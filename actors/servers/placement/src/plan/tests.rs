@@ -248,7 +248,7 @@ fn a_home_fails_over_only_from_a_copy_and_never_after_a_planned_stop() {
     world.needs.files = Some(files.clone());
     world.set(1, MemberState::Down);
     assert_eq!(world.settle(), [id(1)]);
-    assert_eq!(world.stays(), Some("no other node has a copy of its files"));
+    assert_eq!(world.stays(), Some("no node that is up has a copy of its files"));
 
     files.copy = copy_on(&[1, 2, 3]);
     files.completeness = CopyCompleteness::Complete;

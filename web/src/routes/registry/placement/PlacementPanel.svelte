@@ -14,7 +14,7 @@
     "Moving to": placement.moving_to,
     "Home node": placement.home,
     "Second node": placement.second && `${placement.second}${placement.is_copy_behind ? " (lacks some answered changes)" : ""}`,
-    "Files last copied": placement.copied_at && moment(placement.copied_at),
+    "Home folders last copied": !placement.is_copy_behind && placement.copied_at && moment(placement.copied_at),
     "Bound by": placement.bound_by,
     Failover: !placement.bound_by && placement.on_failure,
     "Personal homes": Object.entries(placement.people ?? {}).map(([node, count]) => `${count} on ${node}`).join(", "),

@@ -11,7 +11,7 @@ use troupe_runtime::boxed;
 use troupe_server_log::LogRing;
 
 use crate::upstream::connection_key::ConnectionIdentity;
-use crate::upstream::processes::disk_writes::{DiskWrites, WriteCause};
+use crate::upstream::processes::disk_writes::{self, DiskWrites, WriteCause};
 use crate::upstream::processes::running_calls::{RunningCall, RunningCalls};
 use crate::upstream::processes::{ServerProcesses, WriteEvidence};
 
@@ -26,6 +26,8 @@ pub(in crate::upstream) struct ProcessFiles {
     /// The calls of all connections whose processes share a home with this one's.
     pub calls_in_home: Arc<RunningCalls>,
     disk_writes: Mutex<DiskWrites>,
+    /// The process of which no write hides in a page that it had changed at its start.
+    written_back: tokio::sync::Mutex<Option<u32>>,
     /// Held while the cause of writes is looked for.
     checking_writes: tokio::sync::Mutex<()>,
     processes: Arc<ServerProcesses>,
@@ -90,6 +92,7 @@ impl ProcessFiles {
             home_owner: owner.keeps_home().then(|| owner.home_owner()),
             calls_in_home: processes.calls_of(&owner.home_owner()),
             disk_writes: Mutex::default(),
+            written_back: tokio::sync::Mutex::default(),
             checking_writes: tokio::sync::Mutex::default(),
             processes,
             last_changed_at: Mutex::default(),
@@ -108,6 +111,9 @@ impl ProcessFiles {
             && let Ok(Some(homes)) = self.processes.home_manager()
         {
             homes.before_call(&self.processes.unit, owner).await;
+        }
+        if may_change && self.processes.watches_writes() {
+            boxed(|| self.reveal_writes()).await;
         }
         let running = self.calls_in_home.begin().await;
         let mut watched = None;
@@ -129,6 +135,26 @@ impl ProcessFiles {
             self.disk_writes.lock().explained(measured);
         }
         call
+    }
+
+    /// Comes before a call that may write, so that an addition to a file from the process's start is counted.
+    async fn reveal_writes(&self) {
+        let process = self.single_process.ids().pop();
+        let mut written_back = self.written_back.lock().await;
+        let Some(process) = process.filter(|process| *written_back != Some(*process)) else {
+            return;
+        };
+        if disk_writes::has_changed_pages(process, &self.single_process)
+            && !disk_writes::write_pages_back().await
+            && let Ok(Some(homes)) = self.processes.home_manager()
+            && homes
+                .has_written(&self.processes.unit, WriteEvidence::Unseen)
+                .await
+                .is_err()
+        {
+            return;
+        }
+        *written_back = Some(process);
     }
 
     /// Comes before the input of a process is closed. A server may save after its answer, and many end as soon as their input does.

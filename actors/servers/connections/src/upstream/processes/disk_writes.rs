@@ -21,11 +21,13 @@ use super::process_tree::with_descendants;
 pub(in crate::upstream) use cause::WriteCause;
 use home::FileSizes;
 use troupe_processes::single_process::SingleProcess;
+use troupe_runtime::blocking;
 
 /// A server may save after its answer, so a call that only reads excuses no write so soon after another call.
 const SAVES_WITHIN: Duration = Duration::from_secs(5);
 /// How long a list of descendants is used. One that ends meanwhile adds its bytes to those of its parent.
 const TREE_AGE_MAX: Duration = Duration::from_secs(1);
+const WRITE_BACK_TIMEOUT: Duration = Duration::from_secs(5);
 /// The times of files come from a clock that advances in ticks.
 const FILE_TIMES_LAG: Duration = Duration::from_millis(20);
 
@@ -97,6 +99,21 @@ pub(in crate::upstream) struct DiskWrites {
     changed_at: Option<Instant>,
     /// Whether all writes since the baseline are those of calls that only read.
     is_excused: bool,
+}
+
+/// Whether a process or its descendants have changed a page for a disk. Linux counts no further write to it until it is written back.
+pub(in crate::upstream) fn has_changed_pages(process: u32, output: &SingleProcess) -> bool {
+    CounterFiles::of(&with_descendants(process))
+        .read(output)
+        .disk_bytes
+        > 0
+}
+
+/// Writes all changed pages back, since Linux does not tell whose they are. Returns whether that has ended in time.
+pub(in crate::upstream) async fn write_pages_back() -> bool {
+    tokio::time::timeout(WRITE_BACK_TIMEOUT, blocking(rustix::fs::sync))
+        .await
+        .is_ok()
 }
 
 impl DiskWrites {
