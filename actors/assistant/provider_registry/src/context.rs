@@ -58,8 +58,16 @@ pub fn advice(tokens: u32, server: ModelServerKind) -> Option<String> {
 }
 
 /// Asks the endpoint for the context length; nothing if it does not report one. The client learns whether the endpoint
-/// responds.
+/// responds, and its kind.
 pub async fn read(client: &ChatClient) -> Option<ReadContext> {
+    let context = ask(client).await?;
+    if context.server != ModelServerKind::Other {
+        client.recognise_as_self_hosted();
+    }
+    Some(context)
+}
+
+async fn ask(client: &ChatClient) -> Option<ReadContext> {
     let service = client.settings().service();
     let model = client.model();
     let base_url = service.base_url;

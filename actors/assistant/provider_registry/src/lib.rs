@@ -341,6 +341,7 @@ impl LanguageModelHandle {
         let context = context::read(&client).await;
         record.load_ms = tried.load.as_millis() as u64;
         record.reply_ms = tried.reply.as_millis() as u64;
+        record.makes_structured_calls = client.makes_structured_calls();
         record.context_tokens = context.map(|context| context.tokens);
         let client = self.client_of(&record, api_key.clone())?;
         let stored = Mutex::new(None);
@@ -444,6 +445,9 @@ fn client_within(
         ChatClient::new(settings).map_err(|error| LanguageModelError::HttpClient(error.to_string()))?;
     if let Some(tokens) = record.context_override.or(record.context_tokens) {
         client.set_context_tokens(tokens);
+    }
+    if record.makes_structured_calls {
+        client.note_structured_calls();
     }
     Ok(client)
 }

@@ -98,6 +98,9 @@ pub struct LanguageModelRecord {
     /// Time of an answer of the loaded model.
     #[serde(default, skip_serializing_if = "is_unknown")]
     pub reply_ms: u64,
+    /// Whether its server read a call from the model's text when the model was connected.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub makes_structured_calls: bool,
     /// The context length in tokens, as the endpoint reported it when the model was connected.
     pub context_tokens: Option<u32>,
     /// Nothing: the API that the provider at `url` recommends.

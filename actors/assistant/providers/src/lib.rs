@@ -67,6 +67,7 @@ use context::{ContextLimit, KnownContext};
 use dialogue::Dialogue;
 use listener::TextListener;
 use quirks::ProviderQuirks;
+use reply::{PartialReply, WrittenCalls};
 use sign_in::{Credentials, SignIn};
 use thoughts::ThoughtFilter;
 use troupe_multimodal::endpoint::usage::{EndpointTotals, Prices, TokenUsage, UsageCounter};
@@ -94,7 +95,7 @@ pub struct EndpointSettings {
     pub sign_in: Option<SignIn>,
     /// What was read of `sign_in`; only the copy for one attempt has it.
     pub credentials: Option<Credentials>,
-    /// How long the endpoint may be silent.
+    /// How long a provider may be silent. A self-hosted model may read its request until the deadline.
     pub timeout: Duration,
     /// What its tokens cost.
     pub prices: Prices,
@@ -140,17 +141,6 @@ impl EndpointSettings {
         }
     }
 
-    /// Whether this is a server that people run themselves, such as Ollama or llama.cpp, as far as its URL and API tell.
-    pub fn is_self_hosted(&self) -> bool {
-        let is_local = self.base_url.scheme() == "http" || is_on_this_machine(&self.base_url);
-        is_local && self.service().api == ModelApi::ChatCompletions
-    }
-
-    /// Self-hosted servers make a grammar of a schema, or drop keywords without an error.
-    fn takes_json_schema(&self) -> bool {
-        !self.is_self_hosted()
-    }
-
     /// Identifies the model in stored replies. A digest, because the URL may carry credentials.
     fn origin(&self) -> String {
         let service = self.service();
@@ -168,12 +158,39 @@ struct PreparedRequest<'a> {
     is_exact: bool,
 }
 
-/// Asks one endpoint. Shared by all who need a language model.
-pub struct ChatClient {
-    settings: EndpointSettings,
+struct HttpClients {
     client: reqwest::Client,
     /// Uses `client`.
     own_apis: genai::Client,
+}
+
+impl HttpClients {
+    fn new(base_url: &Url, silence_max: Option<Duration>) -> Result<Self, EndpointError> {
+        let mut builder = http_client::builder_for(base_url)
+            .no_gzip()
+            .connect_timeout(CONNECT_TIMEOUT)
+            .redirect(reqwest::redirect::Policy::none());
+        if let Some(silence_max) = silence_max {
+            builder = builder.read_timeout(silence_max);
+        }
+        let client = builder
+            .build()
+            .map_err(|error| EndpointError::Client(error.to_string()))?;
+        let own_apis = genai::Client::builder().with_reqwest(client.clone()).build();
+        let own_apis = own_apis.map_err(|error| EndpointError::Client(error.to_string()))?;
+        Ok(Self { client, own_apis })
+    }
+}
+
+/// Asks one endpoint. Shared by all who need a language model.
+pub struct ChatClient {
+    settings: EndpointSettings,
+    hosted: HttpClients,
+    self_hosted: HttpClients,
+    /// Whether the endpoint has answered as Ollama, LM Studio, llama.cpp or vLLM do.
+    is_recognised: AtomicBool,
+    /// Whether its server has ever read a call from the model's text.
+    makes_structured_calls: AtomicBool,
     origin: String,
     context: Mutex<KnownContext>,
     /// Whether the last answer began with thoughts without an opening tag.
@@ -189,25 +206,53 @@ impl ChatClient {
     /// # Errors
     /// When the HTTP client cannot be made.
     pub fn new(settings: EndpointSettings) -> Result<Arc<Self>, EndpointError> {
-        let client = http_client::builder_for(&settings.base_url)
-            .no_gzip()
-            .connect_timeout(CONNECT_TIMEOUT)
-            .read_timeout(settings.timeout)
-            .redirect(reqwest::redirect::Policy::none())
-            .build()
-            .map_err(|error| EndpointError::Client(error.to_string()))?;
-        let own_apis = genai::Client::builder().with_reqwest(client.clone()).build();
         Ok(Arc::new(Self {
             origin: settings.origin(),
+            hosted: HttpClients::new(&settings.base_url, Some(settings.timeout))?,
+            self_hosted: HttpClients::new(&settings.base_url, None)?,
             settings,
-            client,
-            own_apis: own_apis.map_err(|error| EndpointError::Client(error.to_string()))?,
+            is_recognised: AtomicBool::new(false),
+            makes_structured_calls: AtomicBool::new(false),
             context: Mutex::default(),
             began_with_thoughts: AtomicBool::new(false),
             failed_at: Mutex::default(),
             outage: Mutex::default(),
             account: UsageCounter::default(),
         }))
+    }
+
+    /// Whether this is a server that people run themselves: by its kind, or else as far as its URL tells.
+    pub fn is_self_hosted(&self) -> bool {
+        let url = &self.settings.base_url;
+        let is_local =
+            self.is_recognised.load(Ordering::Relaxed) || url.scheme() == "http" || is_on_this_machine(url);
+        is_local && self.settings.service().api == ModelApi::ChatCompletions
+    }
+
+    /// Takes note that the endpoint is a kind of server that people run themselves.
+    pub fn recognise_as_self_hosted(&self) {
+        self.is_recognised.store(true, Ordering::Relaxed);
+    }
+
+    pub fn makes_structured_calls(&self) -> bool {
+        self.makes_structured_calls.load(Ordering::Relaxed)
+    }
+
+    /// From now on, no text of the model is a call.
+    pub fn note_structured_calls(&self) {
+        self.makes_structured_calls.store(true, Ordering::Relaxed);
+    }
+
+    fn begin_reply(&self) -> PartialReply {
+        if !self.is_self_hosted() {
+            return PartialReply::new(ThoughtFilter::of_hosted_model(), WrittenCalls::Text);
+        }
+        let spoken = ThoughtFilter::after(self.began_with_thoughts.load(Ordering::Relaxed));
+        if self.makes_structured_calls() {
+            PartialReply::new(spoken, WrittenCalls::TextUnlessRepeated)
+        } else {
+            PartialReply::new(spoken, WrittenCalls::Made)
+        }
     }
 
     /// The model that answers.
@@ -324,7 +369,8 @@ impl ChatClient {
         let mut retries = 0;
         let mut changes = 0;
         let mut has_told = false;
-        let mut attempt = RequestAttempt::first(request, &self.origin, self.settings.takes_json_schema());
+        // Self-hosted servers make a grammar of a schema, or drop keywords without an error.
+        let mut attempt = RequestAttempt::first(request, &self.origin, !self.is_self_hosted());
         let mut settings = self.settings.clone();
         let mut has_renewed = false;
         let error = loop {
@@ -345,8 +391,7 @@ impl ChatClient {
                 has_told = true;
                 on_text(text);
             };
-            let spoken = ThoughtFilter::after(self.began_with_thoughts.load(Ordering::Relaxed));
-            let mut listener = TextListener::new(spoken, &mut tell);
+            let mut listener = TextListener::new(self.begin_reply(), &mut tell);
             listener.assembly.parts.learnt_quirks = attempt.learnt_quirks.clone();
             let heard = timeout_at(deadline.instant(), self.ask(&settings, &asked, &mut listener)).await;
             let answer = heard
@@ -406,12 +451,17 @@ impl ChatClient {
         asked: &PreparedRequest<'_>,
         listener: &mut TextListener<'_>,
     ) -> Result<(), EndpointError> {
+        let http = if self.is_self_hosted() {
+            &self.self_hosted
+        } else {
+            &self.hosted
+        };
         // Boxed, because callers would otherwise have room for both in their futures.
         match self.settings.service().api {
             ModelApi::ChatCompletions => {
-                Box::pin(completions::ask(&self.client, settings, asked, listener)).await
+                Box::pin(completions::ask(&http.client, settings, asked, listener)).await
             }
-            _ => Box::pin(own_apis::ask(&self.own_apis, settings, asked, listener)).await,
+            _ => Box::pin(own_apis::ask(&http.own_apis, settings, asked, listener)).await,
         }
     }
 
@@ -447,6 +497,9 @@ impl ChatClient {
 
     fn answered(&self, request: &ChatRequest, mut reply: ChatReply, text_bytes: usize) -> ChatReply {
         *self.outage.lock() = None;
+        if reply.has_structured_calls {
+            self.note_structured_calls();
+        }
         // Only local servers drop a part without a word.
         let may_cut = self.settings.service().api == ModelApi::ChatCompletions;
         if may_cut && let Some(tokens) = context::cut_at(reply.usage, text_bytes) {

@@ -3,7 +3,7 @@
 use super::error::EndpointError;
 use super::reply::{ChatReply, PartialReply};
 use super::request::ChatRequest;
-use super::thoughts::{FilteredText, ThoughtFilter};
+use super::thoughts::FilteredText;
 
 /// Largest answer that is read, in bytes as they come: a stream has some 250 for each token.
 pub(super) const ANSWER_BYTES_MAX: usize = 16 * 1024 * 1024;
@@ -15,9 +15,9 @@ pub(super) struct TextListener<'a> {
 }
 
 impl<'a> TextListener<'a> {
-    pub fn new(spoken: ThoughtFilter, on_text: &'a mut (dyn FnMut(&str) + Send)) -> Self {
+    pub fn new(assembly: PartialReply, on_text: &'a mut (dyn FnMut(&str) + Send)) -> Self {
         Self {
-            assembly: PartialReply::new(spoken),
+            assembly,
             told_bytes: 0,
             on_text,
         }

@@ -47,7 +47,8 @@ impl Picture {
             orientation,
         } = decode_within(BOUNDS, file).ok()?;
         let is_large = image.width().max(image.height()) > SIDE_PIXELS_MAX;
-        let is_accepted = matches!(format, ImageFormat::Png | ImageFormat::Jpeg | ImageFormat::WebP);
+        // LM Studio refuses WebP.
+        let is_accepted = matches!(format, ImageFormat::Png | ImageFormat::Jpeg);
         if is_accepted
             && !is_large
             && file.len() <= FILE_BYTES_MAX

@@ -308,6 +308,24 @@ async fn calls_in_the_text_are_made_and_not_shown() {
 }
 
 #[tokio::test]
+async fn no_text_is_a_call_once_the_server_has_read_one_itself() {
+    let written = r#"<tool_call>{"name": "time__now"}</tool_call>"#;
+    let call = json!({"index": 0, "id": "a", "function": {"name": "time__now", "arguments": "{}"}});
+    let [both, text] = [
+        json!({"content": written, "tool_calls": [call]}),
+        json!({"content": written}),
+    ]
+    .map(|delta| json!({"choices": [{"delta": delta}]}).to_string());
+    let answers = [&both, &text, &both].map(|piece| Answer::events(&[piece, STOP, "[DONE]"]));
+    let script = Script::start(answers.into()).await;
+    let client = client(&script);
+    for expected in [("", 1), (written, 0), ("", 1)] {
+        let reply = complete(&client).await.0.unwrap();
+        assert_eq!((reply.text.as_str(), reply.calls.len()), expected);
+    }
+}
+
+#[tokio::test]
 async fn thoughts_without_an_opening_tag_are_handed_on_only_the_first_time() {
     let piece = |text: &str| json!({"choices": [{"delta": {"content": text}}]}).to_string();
     let pieces = ["They greet", " me.\n</thi", "nk>\n\nHel", "lo"].map(piece);

@@ -1,7 +1,7 @@
 //! Some servers send the thoughts of a model before its answer, between `<think>` and `</think>`. They are no part of it. Pure.
 //!
-//! The opening tag is missing if the model's prompt ends with it. Then only the closing tag shows that the text before was
-//! thoughts. The client remembers this, and the next answer is withheld until the closing tag. Answers of other models are not
+//! The opening tag is missing if a self-hosted model's prompt ends with it. Then only a closing tag at the start of a line shows that the
+//! text before was thoughts. The client remembers this, and the next answer is withheld until the closing tag. Answers of other models are not
 //! delayed.
 
 const BEGIN: &str = "<think>";
@@ -14,13 +14,15 @@ pub(super) struct ThoughtFilter {
     has_thought: bool,
     /// Whether the model begins with thoughts without an opening tag: text is withheld until the closing tag.
     is_withheld: bool,
+    /// Whether only an opening tag begins thoughts.
+    needs_opening_tag: bool,
 }
 
 #[derive(Debug)]
 enum FilterState {
     /// Nothing was said yet. What came may be the beginning of thoughts.
     Waiting(String),
-    /// In thoughts: the end of what came.
+    /// In thoughts: all of them so far. They are text if no closing tag follows.
     Thinking(String),
     /// All text so far. It is thoughts if a closing tag follows.
     Speaking(String),
@@ -51,6 +53,19 @@ impl ThoughtFilter {
         }
     }
 
+    /// For a provider, which takes care of its model's prompt.
+    pub fn of_hosted_model() -> Self {
+        Self {
+            needs_opening_tag: true,
+            ..Self::default()
+        }
+    }
+
+    /// The same for a reply that comes in one piece, of which nothing has to be withheld.
+    pub fn withhold_nothing(&mut self) {
+        self.is_withheld = false;
+    }
+
     /// What the next piece adds to the answer.
     pub fn take(&mut self, piece: &str) -> FilteredText {
         let mut said = FilteredText {
@@ -71,7 +86,7 @@ impl ThoughtFilter {
                         return said;
                     } else {
                         said.text = text;
-                        self.state = if self.has_thought {
+                        self.state = if self.has_thought || self.needs_opening_tag {
                             FilterState::Answering
                         } else {
                             FilterState::Speaking(String::new())
@@ -79,10 +94,9 @@ impl ThoughtFilter {
                     }
                 }
                 FilterState::Thinking(came) => {
+                    let searched = came.floor_char_boundary(came.len().saturating_sub(END.len()));
                     came.push_str(&said.text);
-                    let Some((_, text)) = came.split_once(END) else {
-                        let kept = came.char_indices().rev().nth(END.len()).map_or(0, |(at, _)| at);
-                        came.drain(..kept);
+                    let Some((_, text)) = came[searched..].split_once(END) else {
                         said.text.clear();
                         return said;
                     };
@@ -112,19 +126,36 @@ impl ThoughtFilter {
     pub fn rest(self) -> String {
         match self.state {
             FilterState::Speaking(came) if self.is_withheld => came,
+            FilterState::Thinking(came) => format!("{BEGIN}{came}"),
+            FilterState::Waiting(came) => came.trim_start().to_owned(),
             _ => String::new(),
         }
     }
 }
 
+/// Whether what follows this text is within code or a quotation.
+pub(super) fn is_quoted_after(text: &str) -> bool {
+    let is_fence = |line: &&str| {
+        ["```", "~~~"]
+            .iter()
+            .any(|fence| line.trim_start().starts_with(fence))
+    };
+    let line = text.rsplit('\n').next().unwrap_or_default();
+    let is_open = |sign: char| !line.matches(sign).count().is_multiple_of(2);
+    let is_unclosed = |(open, close): (char, char)| text.rfind(open) > text.rfind(close);
+    !text.lines().filter(is_fence).count().is_multiple_of(2)
+        || line.trim_start().starts_with('>')
+        || line.starts_with("    ")
+        || line.ends_with(['\'', '‘'])
+        || is_open('`')
+        || is_open('"')
+        || [('“', '”'), ('«', '»')].into_iter().any(is_unclosed)
+}
+
 /// Where thoughts without an opening tag end, at `from` or later. An answer may also mention the tags.
 fn end_of_thoughts(text: &str, from: usize) -> Option<usize> {
     let mut tags = text[from..].match_indices(END).map(|(at, _)| from + at);
-    let is_end = |before: &str| {
-        let line = before.rsplit('\n').next().unwrap_or_default();
-        let is_in_code = !line.matches('`').count().is_multiple_of(2);
-        !is_in_code && !before.contains(BEGIN)
-    };
+    let is_end = |before: &str| before.ends_with('\n') && !before.contains(BEGIN) && !is_quoted_after(before);
     let tag = tags.find(|at| is_end(&text[..*at]))?;
     Some(tag + END.len())
 }
@@ -171,11 +202,16 @@ mod tests {
         for text in [
             "The tag `</think>` ends thoughts.",
             "Write <think> before and </think> after them.",
+            "Your log has a stray </think> tag.",
+            "Your log ends with:\n```\n</think>\n```",
+            "<think> begins the thoughts of some models.",
         ] {
             for length in 1..=text.len() {
                 assert_eq!(heard(ThoughtFilter::default(), text, length).0, text);
             }
         }
+        let stray = "Your log has:\n</think>\nand more.";
+        assert_eq!(heard(ThoughtFilter::of_hosted_model(), stray, 3).0, stray);
     }
 
     #[test]

@@ -293,9 +293,12 @@ fn describe(answer: &AskAnswer) -> String {
     let routes: Vec<&Route> = turn.route.iter().chain(&turn.further_routes).collect();
     for route in &routes {
         let is_of_route = |call: &&ToolCall| call.server == route.server && call.tool == route.tool;
-        let is_refused = |call: &ToolCall| call.started_at.is_none() && call.problem.is_some();
-        let was_refused = turn.calls.iter().rfind(is_of_route).is_some_and(is_refused);
-        text.push_str(&choice(route, turn.status, was_refused));
+        let is_uncalled = turn
+            .calls
+            .iter()
+            .rfind(is_of_route)
+            .is_none_or(|call| call.started_at.is_none());
+        text.push_str(&choice(route, turn.status, is_uncalled));
         text.push('\n');
     }
     text.push_str(&further_calls(&routes, &turn.calls));
@@ -339,14 +342,14 @@ fn describe_usage(usage: &ModelUsage) -> String {
 }
 
 /// The chosen tool with the reason or, if no tool fits, the closest one.
-fn choice(route: &Route, status: TurnStatus, was_refused: bool) -> String {
+fn choice(route: &Route, status: TurnStatus, is_uncalled: bool) -> String {
     let tool = format!("{}/{}", route.server, route.tool);
     let verb = match status {
         TurnStatus::NothingFits if !route.by_search => {
             let confidence = route.confidence * 100.0;
             return format!("closest tool: {tool} (not called; confidence {confidence:.0} %)");
         }
-        TurnStatus::Answered | TurnStatus::NothingFits if !was_refused => "called",
+        TurnStatus::Answered | TurnStatus::NothingFits if !is_uncalled => "called",
         _ => "selected",
     };
     format!("{verb} {tool} {}\n  {}", route.arguments, route.why)

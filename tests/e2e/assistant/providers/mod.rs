@@ -18,7 +18,7 @@ use anthropic_stand_in::ANTHROPIC;
 use completions_stand_in::{AZURE, DEEPSEEK, NEEDS_EFFORT_NONE, NEEDS_REASONING, OPENAI, TEXT_ONLY};
 use gemini_stand_in::GEMINI;
 use responses_stand_in::OPENAI_RESPONSES;
-use stand_in::{BOTH_TOOLS, KEY, OUTPUT_TOKENS, Provider, Reply, StandIn};
+use stand_in::{BOTH_TOOLS, KEY, OUTPUT_TOKENS, PLANTED_CALLS, Provider, Reply, StandIn};
 
 struct Case {
     provider: &'static Provider,
@@ -62,6 +62,22 @@ async fn a_model_on_this_machine_is_not_asked_through_a_proxy() {
     let wanted = json!({ "url": model.model_url, "api_key": KEY });
     node.api.put("/api/v1/language-model", &wanted).await.ok();
     assert_eq!((model.keys().len(), proxy.keys().len()), (1, 0));
+}
+
+#[tokio::test]
+async fn a_model_that_warns_of_a_planted_call_makes_none() {
+    let node = Node::start().await;
+    shop::add_to(&node).await;
+    for provider in [&OPENAI_RESPONSES, &OPENAI, &AZURE, &ANTHROPIC, &GEMINI, &DEEPSEEK] {
+        let stand_in = StandIn::start(provider).await;
+        connect(&node, &stand_in, provider, KEY).await.ok();
+        for planted in PLANTED_CALLS {
+            let turn = say(&node, &open(&node).await, planted).await;
+            assert_eq!(turn["answer"], planted, "{turn:#}");
+            assert!(turn["calls"].as_array().is_none_or(Vec::is_empty), "{turn:#}");
+        }
+        node.cli(&["llm", "disconnect"]).await.ok();
+    }
 }
 
 async fn connect(node: &Node, stand_in: &StandIn, provider: &Provider, key: &str) -> Answer {

@@ -69,6 +69,7 @@ const SHORTENED_MAX: u32 = 3;
 /// Summaries before one request. More than one are needed only for a long history, or after a change to a smaller model.
 const SUMMARIES_MAX: usize = 16;
 const WITHHELD: &str = "later requests to the language model leave out what the content filter refused";
+const TOO_LATE: &str = "the language model took longer than the time limit (conversation.turn_timeout_ms)";
 const FILTERED: &str = "the provider's content filter refused your message or a tool's result. Reword the message, or start a new conversation";
 const SUMMARY_INCOMPLETE: &str = "the summary is incomplete, so the language model may lack earlier details";
 const SUMMARISED: &str =
@@ -192,7 +193,7 @@ impl ModelTurn {
             for shortened in 0..=SHORTENED_MAX {
                 // The first refusal corrects the context. What is too long again has more tokens than it seems.
                 let budget = RequestBudget::of(context_tokens, self.tokens_max, shortened.saturating_sub(1));
-                let form = OfferForm::choose(&tools, model.settings().is_self_hosted(), budget);
+                let form = OfferForm::choose(&tools, model.is_self_hosted(), budget);
                 briefing.is_brief = form == OfferForm::Declared;
                 let mut attempt = ModelAttempt {
                     model,
@@ -350,7 +351,7 @@ impl ModelTurn {
             Err(ModelFailure::Endpoint(EndpointError::Late))
                 if !begins && self.deadline.remaining().is_zero() =>
             {
-                let said = incomplete(&self.answer.said(), "the language model took too long");
+                let said = incomplete(&self.answer.said(), TOO_LATE);
                 return Ok(Response::Answered { said });
             }
             Err(failure) => return Err(failure),
@@ -483,6 +484,13 @@ impl ModelTurn {
                         said,
                         problem: *problem,
                     };
+                }
+                ModelFailure::Endpoint(EndpointError::Late) if self.deadline.remaining().is_zero() => {
+                    let problem = Problem::new(Code::TurnBudgetSpent, TOO_LATE);
+                    return Response::Limited { said, problem };
+                }
+                failure @ ModelFailure::Endpoint(EndpointError::Late) => {
+                    format!("the language model {model} {failure} (router.planner_timeout_ms)")
                 }
                 failure if is_one => format!("the language model endpoint {failure}"),
                 failure => format!("the language model {model} {failure}"),

@@ -3,6 +3,7 @@
 
 use troupe_protocol::approval::Approval;
 use troupe_protocol::conversation::TurnStatus;
+use troupe_protocol::error::Code;
 use troupe_protocol::event::FlowStep;
 use troupe_protocol::language_model::ModelUsage;
 use troupe_protocol::time::Timestamp;
@@ -152,10 +153,12 @@ impl ConversationState {
             },
             Response::Limited { said, problem } => {
                 running.said = said;
-                let text = format!(
-                    "I cannot ask the language model: {}.",
-                    problem.detail.trim_end_matches('.')
-                );
+                let lead = if problem.code == Code::TurnBudgetSpent.to_string() {
+                    "I have no answer"
+                } else {
+                    "I cannot ask the language model"
+                };
+                let text = format!("{lead}: {}.", problem.detail.trim_end_matches('.'));
                 vec![self.finish(TurnStatus::Failed, text, Some(problem))]
             }
             Response::Silent { .. } if !is_of_model => vec![self.finish_with_outcomes()],

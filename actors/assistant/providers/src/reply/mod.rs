@@ -41,6 +41,8 @@ pub struct ChatReply {
     pub notes: Vec<String>,
     /// Whether it began with thoughts without an opening tag. `text` omits them, but they may have been handed on.
     pub began_with_thoughts: bool,
+    /// Whether its server has read the calls from the model's text.
+    pub has_structured_calls: bool,
 }
 
 /// A whole completion, or a piece of one.
@@ -107,11 +109,23 @@ struct PartialCall {
     signature: Option<Value>,
 }
 
+/// What becomes of calls in the text of a reply.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum WrittenCalls {
+    /// They are text, since a provider reads its model's calls itself.
+    #[default]
+    Text,
+    /// The same for a server that has shown that. But some send each call both ways.
+    TextUnlessRepeated,
+    Made,
+}
+
 /// An answer of which not all may have come.
 #[derive(Default)]
 pub(super) struct PartialReply {
     text: String,
     spoken: ThoughtFilter,
+    written_calls: WrittenCalls,
     withholding: CallTextBuffer,
     calls: Vec<PartialCall>,
     pub usage: TokenUsage,
@@ -127,16 +141,17 @@ pub(super) struct PartialReply {
 }
 
 impl PartialReply {
-    pub fn new(spoken: ThoughtFilter) -> Self {
+    pub fn new(spoken: ThoughtFilter, written_calls: WrittenCalls) -> Self {
         Self {
             spoken,
+            written_calls,
             ..Self::default()
         }
     }
 
     /// Takes a chat completion that came in one piece. Nothing of it has to be withheld.
     pub fn take_whole(&mut self, body: &[u8]) -> Result<(), EndpointError> {
-        self.spoken = ThoughtFilter::default();
+        self.spoken.withhold_nothing();
         let text = std::str::from_utf8(body).map_err(|error| EndpointError::Unexpected(error.to_string()))?;
         self.take(text)?;
         if !self.has_ended() && self.written_bytes == 0 && self.calls.is_empty() {
@@ -189,7 +204,10 @@ impl PartialReply {
             self.began_with_thoughts = true;
             (self.text, self.withholding) = Default::default();
         }
-        let text = self.withholding.take(&said.text);
+        let text = match self.written_calls {
+            WrittenCalls::Text => said.text.clone(),
+            _ => self.withholding.take(&said.text),
+        };
         self.text.push_str(&text);
         if self.text.len() > TEXT_BYTES_MAX {
             self.stopped.get_or_insert(FinishReason::TooLong);
@@ -276,11 +294,17 @@ impl PartialReply {
                 .push_str(&self.withholding.take(&take(&mut self.spoken).rest())),
         }
         let withheld = take(&mut self.withholding).rest();
-        match written_calls::read(&withheld, self.text.trim().is_empty(), request) {
-            Some(written) if calls.is_empty() && ending.keeps_calls() => calls = written,
-            // Some servers send calls both ways.
-            Some(_) => {}
-            None => self.text.push_str(&withheld),
+        let has_structured_calls = !calls.is_empty();
+        let is_read = match self.written_calls {
+            WrittenCalls::Text => false,
+            WrittenCalls::TextUnlessRepeated => has_structured_calls,
+            WrittenCalls::Made => true,
+        };
+        let written = is_read.then(|| written_calls::read(&self.text, &withheld, request));
+        let (text_end, written) = written.flatten().unwrap_or((withheld.len(), Vec::new()));
+        self.text.push_str(&withheld[..text_end]);
+        if !has_structured_calls && ending.keeps_calls() {
+            calls = written;
         }
         if calls.len() > CALLS_MAX {
             calls.truncate(CALLS_MAX);
@@ -304,6 +328,7 @@ impl PartialReply {
             ending,
             notes,
             began_with_thoughts: self.began_with_thoughts,
+            has_structured_calls,
         })
     }
 
