@@ -4,6 +4,8 @@
 //! A word with an extension is a name if the person has such a file, or if the extension is that of a document. Any
 //! other, such as "Node.js", may be a missing file or a subject. So only a statement that has the word may answer.
 
+use std::collections::BTreeSet;
+
 use troupe_protocol::conversation::{Turn, TurnStatus};
 use troupe_protocol::document::has_document_extension;
 use troupe_protocol::text::escape_markdown;
@@ -123,7 +125,7 @@ impl NamedFiles {
         let means_document =
             name.contains('/') || attachments.any(|file| file.name.eq_ignore_ascii_case(name));
         let path_count = candidates.len();
-        match lookup.tools.match_document(name) {
+        match attached_with_name(name, lookup).unwrap_or_else(|| lookup.tools.match_document(name)) {
             DocumentMatch::One { id, .. } if candidates.is_empty() || means_document => {
                 candidates.clear();
                 self.documents.push(id.to_string());
@@ -137,11 +139,7 @@ impl NamedFiles {
         if candidates.len() > 1 {
             self.is_ambiguous_document = candidates.len() > path_count;
             self.unresolved = Some(name.to_owned());
-            self.reason = Some(format!(
-                "Several files fit “{}”. Say it again with one name:{}",
-                escape_markdown(name),
-                list_names(&candidates, CANDIDATES_MAX)
-            ));
+            self.reason = Some(ask_which(&format!("“{}”", escape_markdown(name)), &candidates));
         }
         true
     }
@@ -221,17 +219,42 @@ impl NamedFiles {
     }
 }
 
+/// The attachments of the conversation with this name, if it has several. No address tells them apart.
+fn attached_with_name(name: &str, lookup: &NameLookup<'_>) -> Option<DocumentMatch> {
+    let attachments = lookup.turns.iter().flat_map(|turn| &turn.attachments);
+    let named = attachments.filter(|file| file.name.eq_ignore_ascii_case(name));
+    let mut ids: BTreeSet<String> = named.map(|file| file.id.to_string()).collect();
+    ids.retain(|id| lookup.tools.has_document(Some(id)));
+    let is_sent_again = lookup
+        .turns
+        .last()?
+        .attachments
+        .iter()
+        .filter(|file| file.name.eq_ignore_ascii_case(name))
+        .count()
+        == 1;
+    let several = (1..=ids.len())
+        .map(|number| format!("{name} (attachment {number}): attach the one that you mean again"));
+    (ids.len() > 1 && !is_sent_again).then(|| DocumentMatch::Several(several.collect()))
+}
+
+/// Asks which of the files that fit something is meant.
+pub fn ask_which(what: &str, names: &[impl AsRef<str>]) -> String {
+    let list = list_names(names, CANDIDATES_MAX);
+    format!("Several files fit {what}. Say it again with one name:{list}")
+}
+
 /// In lower case.
 fn without_folders(path: &str) -> String {
     path.rsplit('/').next().unwrap_or(path).to_lowercase()
 }
 
 /// A list in Markdown, with a line break before each line.
-fn list_names(names: &[String], count_max: usize) -> String {
+fn list_names(names: &[impl AsRef<str>], count_max: usize) -> String {
     let mut list = String::new();
     for name in names.iter().take(count_max) {
         list += "\n- ";
-        list += &escape_markdown(name);
+        list += &escape_markdown(name.as_ref());
     }
     list
 }

@@ -15,7 +15,7 @@ use crate::record::{DerivedFiles, TERMS_VERSION};
 /// their records meanwhile.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The same files with present terms. Only a text with decomposed letters gets another index.
+/// The same files with present terms. A text keeps its index if its terms have not changed.
 ///
 /// # Errors
 /// When a blob cannot be fetched or stored now.
@@ -28,7 +28,7 @@ pub async fn renew_terms(
     let segment = files.get(&derived.segment, deadline).await?;
     let reindex = move || {
         let text = String::from_utf8_lossy(&text);
-        if analysis::composed(&text) == text {
+        if !analysis::had_other_terms(&text) {
             return None;
         }
         // The loading of an index reports a damaged one.

@@ -1,9 +1,9 @@
 //! Text → terms: split at everything that is no letter or digit and inside `camelCase`, lower-cased, without stop
-//! words, stemmed by Snowball's English stemmer.
+//! words, stemmed by Snowball's stemmer for its script; Latin letters count as English.
 //!
 //! Names of tools and questions go through the same steps, so that `listResourceGroups` and "list my resource groups"
 //! meet in the terms `list`, `resourc` and `group`. What is indexed has more: a word that was split is there as a whole
-//! too (`GitHub`: `git`, `hub` and `github`), and Chinese, Japanese and Korean text, which is written without blanks, is
+//! too (`GitHub`: `git`, `hub` and `github`), and text in a script without blanks, such as Chinese or Thai, is
 //! there as its pairs of characters.
 //!
 //! Terms are in NFC, so a letter with a combining mark gives the same term as the composed letter.
@@ -14,7 +14,7 @@ use std::ops::Range;
 use std::sync::LazyLock;
 
 use rust_stemmers::{Algorithm, Stemmer};
-use unicode_normalization::char::compose;
+use unicode_normalization::char::{compose, is_combining_mark};
 use unicode_normalization::{UnicodeNormalization, is_nfc};
 
 /// Words that say nothing about which tool is meant: function words, and the ways people ask for something.
@@ -53,12 +53,12 @@ pub fn composed(text: &str) -> Cow<'_, str> {
 
 /// The terms of a text, in order, with repetitions.
 pub fn terms(text: &str) -> Vec<String> {
-    let stemmer = Stemmer::create(Algorithm::English);
+    let analyser = Analyser::default();
     let text = composed(prefix(text));
     words(&text)
         .map(str::to_lowercase)
         .filter(|word| !is_stop_word(word))
-        .map(|word| stemmer.stem(&word).into_owned())
+        .map(|word| analyser.stem_of_lower_case(&word))
         .collect()
 }
 
@@ -113,11 +113,11 @@ impl Analyser {
         // People type "CO2" for "CO₂".
         let typed = |c: char| char::from_digit((c as u32).wrapping_sub('₀' as u32), 10).unwrap_or(c);
         let run: String = composed(run).chars().map(typed).collect();
-        let (ideographic, alphabetic): (Vec<&str>, Vec<&str>) = split_run(&run)
+        let (unspaced, alphabetic): (Vec<&str>, Vec<&str>) = split_run(&run)
             .into_iter()
             .filter(|piece| !piece.is_empty())
-            .partition(|piece| piece.starts_with(is_ideographic));
-        let mut found: Vec<String> = ideographic.into_iter().flat_map(character_pairs).collect();
+            .partition(|piece| piece.starts_with(is_without_blanks));
+        let mut found: Vec<String> = unspaced.into_iter().flat_map(character_pairs).collect();
         if alphabetic.len() > 1 {
             found.push(self.stem(&alphabetic.concat()));
         }
@@ -125,14 +125,21 @@ impl Analyser {
         found.extend(
             words
                 .filter(|word| !is_stop_word(word))
-                .map(|word| self.0.stem(&word).into_owned()),
+                .map(|word| self.stem_of_lower_case(&word)),
         );
         found
     }
 
     /// The term of a word.
     pub fn stem(&self, word: &str) -> String {
-        self.0.stem(&composed(word).to_lowercase()).into_owned()
+        self.stem_of_lower_case(&composed(word).to_lowercase())
+    }
+
+    fn stem_of_lower_case(&self, word: &str) -> String {
+        match word.chars().next().and_then(stemmer_of) {
+            Some(algorithm) => Stemmer::create(algorithm).stem(word).into_owned(),
+            None => self.0.stem(word).into_owned(),
+        }
     }
 }
 
@@ -180,9 +187,35 @@ fn character_pairs(text: &str) -> Vec<String> {
     characters.windows(2).map(|pair| pair.iter().collect()).collect()
 }
 
-/// Hiragana, Katakana, Hangul, and Chinese characters.
-fn is_ideographic(c: char) -> bool {
-    matches!(c, '\u{3040}'..='\u{30ff}' | '\u{3400}'..='\u{4dbf}' | '\u{4e00}'..='\u{9fff}' | '\u{ac00}'..='\u{d7af}')
+/// For a script other than Latin.
+fn stemmer_of(c: char) -> Option<Algorithm> {
+    match c {
+        '\u{0370}'..='\u{03ff}' => Some(Algorithm::Greek),
+        '\u{0400}'..='\u{04ff}' => Some(Algorithm::Russian),
+        '\u{0620}'..='\u{064a}' => Some(Algorithm::Arabic),
+        '\u{0b80}'..='\u{0bff}' => Some(Algorithm::Tamil),
+        _ => None,
+    }
+}
+
+/// Thai, Lao, Myanmar and Khmer, whose vowels and tones are marks.
+fn is_southeast_asian(c: char) -> bool {
+    matches!(c, '\u{0e00}'..='\u{0eff}' | '\u{1000}'..='\u{109f}' | '\u{1780}'..='\u{17ff}')
+        && !c.is_numeric()
+}
+
+/// These, and Hiragana, Katakana, Hangul, and Chinese characters.
+fn is_without_blanks(c: char) -> bool {
+    is_southeast_asian(c)
+        || matches!(c, '\u{3040}'..='\u{30ff}' | '\u{3400}'..='\u{4dbf}' | '\u{4e00}'..='\u{9fff}' | '\u{ac00}'..='\u{d7af}')
+}
+
+/// Whether an earlier release may have given a text other terms.
+pub fn had_other_terms(text: &str) -> bool {
+    composed(text) != text
+        || text
+            .chars()
+            .any(|c| is_southeast_asian(c) || stemmer_of(c).is_some())
 }
 
 /// Runs of letters and digits, with where they begin. A combining mark belongs to the letter with which it composes.
@@ -194,7 +227,8 @@ pub fn runs(text: &str) -> impl Iterator<Item = (usize, &str)> {
             Some(base) if !c.is_ascii() => compose(base, c),
             _ => None,
         };
-        letter = with_mark.or(c.is_alphanumeric().then_some(c));
+        let is_letter = c.is_alphanumeric() || (is_southeast_asian(c) && is_combining_mark(c));
+        letter = with_mark.or(is_letter.then_some(c));
         letter.is_none()
     };
     text.split(is_separator)
@@ -221,7 +255,7 @@ fn split_run(run: &str) -> Vec<&str> {
         let digits_meet_letters = before.is_numeric() != here.is_numeric();
         let camel = before.is_lowercase() && here.is_uppercase();
         let abbreviation_ends = before.is_uppercase() && here.is_uppercase() && after_is_lower;
-        let scripts_meet = is_ideographic(before) != is_ideographic(here);
+        let scripts_meet = is_without_blanks(before) != is_without_blanks(here);
         let meets_mark = before.is_ascii_digit() && !here.is_ascii();
         if digits_meet_letters || meets_mark || camel || abbreviation_ends || scripts_meet {
             pieces.push(&run[begin..at]);
@@ -310,6 +344,26 @@ mod tests {
     fn text_without_blanks_is_indexed_as_pairs() {
         assert_eq!(index_terms("天气预报API"), ["天气", "气预", "预报", "api"]);
         assert_eq!(index_terms("查 weather"), ["查", "weather"]);
+    }
+
+    #[test]
+    fn a_word_has_terms_of_the_text_in_which_it_stands() {
+        for (word, text) in [
+            ("ลาพักร้อน", "พนักงานมีสิทธิลาพักร้อนปีละสิบวัน"),
+            ("ພັກ", "ພະນັກງານພັກໄດ້ສິບມື້"),
+            ("ច្បាប់", "បុគ្គលិកមានច្បាប់ឈប់សម្រាក"),
+            ("отпуск", "Срок отпуска составляет 28 дней"),
+            ("άδεια", "Η διάρκεια της άδειας"),
+            ("كتاب", "قرأت الكتاب أمس"),
+            ("छुट्टी", "दस दिन की छुट्टी मिलती है"),
+        ] {
+            let [wanted, found] = [word, text].map(index_terms);
+            assert!(
+                !wanted.is_empty() && wanted.iter().all(|term| found.contains(term)),
+                "{wanted:?} in {found:?}"
+            );
+        }
+        assert!(had_other_terms("отпуск") && had_other_terms("ลา") && !had_other_terms("Köln 天气"));
     }
 
     #[test]

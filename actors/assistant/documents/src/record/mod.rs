@@ -25,7 +25,7 @@ pub use trees::{ChangedRecord, DOCUMENTS_TREE, DocumentTrees, VersionReplacement
 /// The version of the text that is made of files. A higher one has stored files read again: see [`DocumentRecord::is_outdated`].
 pub const TEXT_VERSION: u32 = 5;
 /// The version of the terms that are made of a text. A higher one has stored texts indexed again, without reading their files.
-pub const TERMS_VERSION: u32 = 1;
+pub const TERMS_VERSION: u32 = 2;
 /// What stands before the encoding in a stored media type.
 pub const CHARSET: &str = "; charset=";
 const OPEN_DOCUMENT_SHEET: &str = "application/vnd.oasis.opendocument.spreadsheet";
@@ -123,7 +123,7 @@ pub struct DerivedFiles {
     /// What was not read, and what is wrong with the file.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
-    /// The [`TERMS_VERSION`] of the index; 0 for releases that split a word at a combining mark.
+    /// The [`TERMS_VERSION`] of the index; 0 if words were split at a combining mark, and 1 if all were stemmed as English.
     #[serde(default, skip_serializing_if = "has_no_version")]
     pub terms_version: u32,
 }

@@ -11,7 +11,7 @@ mod details;
 mod follow_ups;
 mod several;
 
-use troupe_documents::naming::NamedFiles;
+use troupe_documents::naming::{NamedFiles, ask_which};
 use troupe_protocol::text::escape_markdown;
 use troupe_router::responder::{ReadCall, ResponderRequest, Response};
 
@@ -122,6 +122,12 @@ async fn by_search(ask: &Ask<'_>) -> Option<Outcome> {
 /// Tables, then quotations, then the tool that is not certain.
 async fn by_sources(ask: &Ask<'_>, named: &NamedFiles, mut routed: Option<Outcome>) -> Option<Outcome> {
     if let Some(outcome) = Box::pin(tables::answer(ask, named)).await {
+        if let Some([document, table]) = cited_in(&outcome).filter(|_| !named.has_sources())
+            && let Some(quoted) = Box::pin(quotes::answer(ask, named)).await
+            && let Some([_, text]) = cited_in(&quoted).filter(|[other, _]| *other != document)
+        {
+            return Some(Outcome::declined(ask_which("the question", &[&text, &table])));
+        }
         let reads = outcome.ending().into_iter().flat_map(|ending| &ending.sources);
         let notices: Vec<String> = reads.flat_map(ReadCall::notices).map(escape_markdown).collect();
         return Some(outcome.with_remarks(&notices));
@@ -147,6 +153,15 @@ async fn by_sources(ask: &Ask<'_>, named: &NamedFiles, mut routed: Option<Outcom
         outcome = outcome.with_remarks(&[offer]);
     }
     Some(outcome)
+}
+
+/// The document from which a sure answer comes, and its name.
+fn cited_in(outcome: &Outcome) -> Option<[String; 2]> {
+    outcome
+        .memo
+        .as_ref()
+        .filter(|_| outcome.is_sure())?
+        .own(tables::CITED)
 }
 
 /// Notes the question that follow-ups change, unless the subject has.

@@ -52,6 +52,25 @@ impl<'a> Ask<'a> {
             .unwrap_or_default()
     }
 
+    /// The IDs of the documents that a question is about unless it names others: its own, or else all of the conversation that still exist.
+    pub fn attached_ids(&self) -> Vec<String> {
+        let first = if self.has_new_attachments() {
+            self.turns.len() - 1
+        } else {
+            0
+        };
+        let mut ids = Vec::new();
+        for file in self.turns[first..]
+            .iter()
+            .rev()
+            .flat_map(|turn| &turn.attachments)
+        {
+            let id = file.id.to_string();
+            ids.extend((!ids.contains(&id) && self.tools.node.has_document(Some(&id))).then_some(id));
+        }
+        ids
+    }
+
     pub fn has_new_attachments(&self) -> bool {
         self.turns.last().is_some_and(|turn| !turn.attachments.is_empty())
     }

@@ -94,17 +94,20 @@ pub async fn answer(ask: &Ask<'_>, named: &NamedFiles) -> Option<Outcome> {
     } else if first.key("show") == "similar" {
         return similar(ask).await;
     }
-    let attached = ask.attachments().iter().map(|file| file.id.to_string());
     let query = Some(first.key("query")).filter(|query| !query.is_empty());
     // "When was it sent?" is about the document of the answer before.
     let refers = !is_attached && query.is_some() && first.key("of").is_empty();
     let documents = match ask.memo.own::<Vec<String>>("quotes") {
         _ if named.has_sources() => named.documents.clone(),
         Some(known) if refers => known,
-        _ => attached.collect(),
+        // "Summarise it" means the last ones.
+        _ if first.key("show") == "beginning" => {
+            ask.attachments().iter().map(|file| file.id.to_string()).collect()
+        }
+        _ => ask.attached_ids(),
     };
     let mut sources = Sources::default();
-    if !named.has_sources() || !documents.is_empty() {
+    if (!named.has_sources() && ask.attachments().is_empty()) || !documents.is_empty() {
         sources = Sources::search(ask, query.unwrap_or(text), &documents).await;
     }
     let is_chosen = is_attached || named.has_sources();

@@ -66,7 +66,8 @@ impl Sources {
     pub async fn add_others(&mut self, ask: &Ask<'_>, terms: &[QuestionTerm], paths: &[String]) {
         let listing = folders::list(ask.tools).await;
         let mut files: Vec<&File> = listing.files().collect();
-        files.retain(|file| paths.is_empty() || paths.contains(&file.path));
+        let reads_all = paths.is_empty() && ask.attachments().is_empty();
+        files.retain(|file| reads_all || paths.contains(&file.path));
         let count = files.len();
         files.retain(|file| !paths.is_empty() || file.is_text());
         let lacked = |name: Stems| terms.iter().filter(|term| term.place_in(&name) <= 0.0).count();

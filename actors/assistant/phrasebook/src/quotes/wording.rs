@@ -11,6 +11,7 @@ use super::question::{Question, begins};
 use super::sources::{PASSAGES_MAX, Sources};
 use super::values;
 use crate::asking::{Ask, Memo, Outcome, ThingKind, only};
+use crate::tables::CITED;
 
 /// The confidence in an answer that its form decides, in one that another text gives as well, and in the closest passage.
 pub const BY_FORM: f32 = 0.8;
@@ -97,6 +98,9 @@ pub fn quoted(
             lines.push(format!("{text} [{number}]"));
             memo.keep("quotes", &[found.passage.document_id]);
             name = found.cited_name();
+            if said.fields.is_empty() {
+                memo.keep(CITED, &[&found.passage.document_id.to_string(), name]);
+            }
             remarks.extend(found.stale.map(|reason| escape_markdown(&reason.describe(name))));
         } else {
             let place = [vec![name.to_owned()], said.headings.clone()].concat();

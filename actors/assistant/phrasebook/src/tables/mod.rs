@@ -15,11 +15,12 @@ mod recipes;
 pub mod schema;
 pub mod sources;
 
-use troupe_documents::naming::NamedFiles;
+use troupe_documents::naming::{NamedFiles, ask_which};
 use troupe_protocol::document::{DocumentId, has_document_extension};
 use troupe_protocol::text::escape_markdown;
 use troupe_words::thesaurus;
 
+pub use answers::CITED;
 use answers::{Attempt, Finding, Last, SUBJECT};
 use conditions::Hints;
 use schema::names::{self, FORMS};
@@ -33,8 +34,6 @@ use crate::files::named;
 const WORDS_MAX: usize = 40;
 /// Tables that are surveyed for one question.
 const TABLES_MAX: usize = 24;
-/// Other tables whose result an answer names.
-const OTHERS_MAX: usize = 2;
 
 pub async fn answer(ask: &Ask<'_>, named: &NamedFiles) -> Option<Outcome> {
     let last: Option<Last> = ask.memo.own(SUBJECT);
@@ -85,8 +84,7 @@ pub async fn in_documents(ask: &Ask<'_>, documents: &[DocumentId]) -> Option<Out
 }
 
 async fn attached<'a>(ask: &Ask<'a>) -> Vec<Table<'a>> {
-    let ids: Vec<String> = ask.attachments().iter().map(|file| file.id.to_string()).collect();
-    of_documents(ask, &ids).await
+    of_documents(ask, &ask.attached_ids()).await
 }
 
 /// The tables of the named documents and files, and the answer for a file that cannot be read.
@@ -120,14 +118,15 @@ async fn of_documents<'a>(ask: &Ask<'a>, ids: &[String]) -> Vec<Table<'a>> {
     tables
 }
 
-/// The tables on servers and in documents, and the answer for a source that cannot be read.
+/// The tables on servers and, unless the chat has attachments, in documents; and the answer for a source that cannot be read.
 async fn elsewhere<'a>(ask: &'a Ask<'a>) -> (Vec<Table<'a>>, Option<Outcome>) {
     let mut tables = Vec::new();
     let mut unread = None;
-    for found in [
-        Box::pin(sources::tables(ask)).await,
-        documents::tables(ask, &[], TABLES_MAX).await,
-    ] {
+    let mut sources = vec![Box::pin(sources::tables(ask)).await];
+    if ask.attachments().is_empty() {
+        sources.push(documents::tables(ask, &[], TABLES_MAX).await);
+    }
+    for found in sources {
         match found {
             Ok(found) => tables.extend(found),
             Err(error) => unread = Some(error.into()),
@@ -201,13 +200,15 @@ async fn among(ask: &Ask<'_>, mut tables: Vec<Table<'_>>, cell: Option<&str>) ->
     let is_rival = |(other, finding): &&(&Table<'_>, Finding)| {
         finding.fit == best.fit && other.origin != table.origin && finding.text != best.text
     };
-    let others: Vec<_> = others
+    let rivals = others
         .iter()
         .filter(is_rival)
-        .take(OTHERS_MAX)
-        .map(|(table, finding)| (table.origin.as_str(), finding))
-        .collect();
-    Some(remembered(best.clone(), ask.sentence.whole()).cited(&table.origin, &others))
+        .map(|(other, _)| other.origin.as_str());
+    let origins: Vec<&str> = [table.origin.as_str()].into_iter().chain(rivals).collect();
+    if origins.len() > 1 {
+        return Some(Outcome::declined(ask_which("the question", &origins)));
+    }
+    Some(remembered(best.clone(), ask.sentence.whole()).cited(table))
 }
 
 fn is_only_sheet(table: &Table<'_>) -> bool {
@@ -333,7 +334,7 @@ async fn follow_up(ask: &Ask<'_>, last: Last) -> Option<Outcome> {
         ..Hints::default()
     };
     match Box::pin(figures::answer(&table, &ask.sentence, &hints)).await {
-        Ok(finding) => Some(remembered(finding.or_withheld(), &last.question).cited(&table.origin, &[])),
+        Ok(finding) => Some(remembered(finding.or_withheld(), &last.question).cited(&table)),
         Err(Miss::Unread(unread)) => Some(unread.into()),
         Err(Miss::Unclear(reason)) => Some(Outcome::declined(reason)),
         Err(Miss::Unfit) => Some(Outcome::declined(format!(

@@ -11,6 +11,8 @@ use crate::tables::schema::{Column, Kind, Miss, Rows, Table, day, names, plain, 
 
 /// The key of [`Last`] in the memo.
 pub const SUBJECT: &str = "tables";
+/// In the memo: the ID of the document that an answer cites, and its name.
+pub const CITED: &str = "cited";
 /// Rows and columns that an answer shows, and the length of a cell.
 pub const ROWS_MAX: usize = 50;
 pub const COLUMNS_MAX: usize = 20;
@@ -97,29 +99,14 @@ impl Finding {
         self
     }
 
-    /// The answer with its source, and with what other tables say.
-    pub fn cited(self, origin: &str, others: &[(&str, &Self)]) -> Outcome {
+    /// The answer with its source.
+    pub fn cited(mut self, table: &Table<'_>) -> Outcome {
         let (first, rest) = self
             .text
             .split_at(self.text.find('\n').unwrap_or(self.text.len()));
-        let mut text = format!("{first} [1]{rest}");
-        let mut sources = format!("[1] {}", escape_markdown(origin));
-        let mut reads = self.reads;
-        for (number, (origin, other)) in (2..).zip(others) {
-            let result: Vec<_> = other
-                .text
-                .split("\n\n")
-                .take(if other.text.contains("\n|") { 2 } else { 1 })
-                .collect();
-            let origin = escape_markdown(origin);
-            text += &format!(
-                "\n\nAnother result is in {origin} [{number}]: {}",
-                result.join("\n\n")
-            );
-            sources += &format!("\n[{number}] {origin}");
-            reads.extend(other.reads.iter().cloned());
-        }
-        let outcome = Outcome::said(format!("{text}\n\n{sources}")).with_sources(reads, CONFIDENCE);
+        let text = format!("{first} [1]{rest}\n\n[1] {}", escape_markdown(&table.origin));
+        self.memo.keep(CITED, &[&table.document, &table.origin]);
+        let outcome = Outcome::said(text).with_sources(self.reads, CONFIDENCE);
         outcome.noting(|memo| *memo = self.memo)
     }
 }

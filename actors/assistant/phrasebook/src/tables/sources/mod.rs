@@ -33,6 +33,8 @@ pub async fn tables<'a>(ask: &'a Ask<'a>) -> Result<Vec<Table<'a>>, Unread> {
     let mut tables: Vec<_> = tables.map(|(_, table)| table).take(TABLES_MAX).collect();
     // A table that is named goes before a file with the same words.
     let words_min = (best.0 + u32::from(best.2)).max(1);
-    tables.extend(sheets::tables(ask.tools, &asked, &[], words_min).await?);
+    if ask.attachments().is_empty() {
+        tables.extend(sheets::tables(ask.tools, &asked, &[], words_min).await?);
+    }
     unread.filter(|_| tables.is_empty()).map_or(Ok(tables), Err)
 }
