@@ -72,6 +72,11 @@ impl HomeHandover<'_> {
         let _folders = local.folders.write().await;
         // The node that asks knows better who the holder is: this one may not have applied its own claim yet.
         let needs = check_has_left()?;
+        let is_awaited = |files: &FilesRecord| files.scattered_on.contains(&self.context.own);
+        // This node has not seen the migration yet. Its homes would never be asked for again.
+        if needs.spreads_people() && needs.files.as_ref().is_some_and(is_awaited) {
+            return Err(PlacementError::Undecided);
+        }
         if !needs.is_carried() || !self.context.folders(name)?.homes().exists() {
             return Ok(None);
         }
