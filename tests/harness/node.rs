@@ -14,7 +14,7 @@ use tempfile::TempDir;
 use tokio::process::Child;
 use troupe_testbed::address;
 
-pub use options::NodeOptions;
+pub use options::{NodeOptions, folder_on_disk};
 
 use crate::api::Api;
 use crate::cli::{self, Printed};

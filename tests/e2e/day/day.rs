@@ -9,6 +9,7 @@ use serde_json::{Map, Value, json};
 use tempfile::TempDir;
 use tokio::process::Command;
 use troupe_tests::cluster::SETTLED_WITHIN;
+use troupe_tests::node::folder_on_disk;
 use troupe_tests::{Cluster, ClusterOptions, Nginx, binary};
 
 use crate::agent::{Agent, Client, text};
@@ -50,6 +51,8 @@ pub struct Day {
     servers: Servers,
     _proxy: Nginx,
     folder: TempDir,
+    /// Of the nodes, which bind their servers unless they see the writes there.
+    _homes: TempDir,
 }
 
 impl Day {
@@ -64,7 +67,8 @@ impl Day {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let paths = Paths::create_in(folder.path());
         let options = ClusterOptions::default().program(program.to_owned());
-        let starting = options.start_with_homes(3, folder.path());
+        let homes = folder_on_disk();
+        let starting = options.start_with_homes(3, homes.path());
         let (servers, cluster) = tokio::join!(Servers::start(&paths, Ipv4Addr::LOCALHOST.into()), starting);
         let servers = servers?;
         let port = Nginx::free_port();
@@ -114,6 +118,7 @@ impl Day {
             servers,
             _proxy: proxy,
             folder,
+            _homes: homes,
         })
     }
 

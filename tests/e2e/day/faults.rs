@@ -11,6 +11,7 @@ use tokio::net::TcpStream;
 use tokio::process::{Child, Command};
 use troupe_tests::cluster::servers::{first_answer, try_call};
 use troupe_tests::network::{Network, fill_disk, isolated, mount_disk};
+use troupe_tests::node::folder_on_disk;
 use troupe_tests::node::lasting_address;
 use troupe_tests::parts::{self, CommandLine};
 use troupe_tests::{Api, Cluster, ClusterOptions, eventually};
@@ -332,7 +333,8 @@ fn ten_faults_come_first_and_end_with_their_remedies() {
             let options = ClusterOptions::default()
                 .network(&network)
                 .founder_data(disk.join("data"));
-            let cluster = options.start_with_homes(3, folder.path()).await;
+            let homes = folder_on_disk();
+            let cluster = options.start_with_homes(3, homes.path()).await;
             let Some(servers) = Servers::start(&Paths::create_in(folder.path()), network.router()).await
             else {
                 return;

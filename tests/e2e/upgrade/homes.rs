@@ -46,7 +46,7 @@ async fn fail_over(cluster: &mut Cluster, note: &str) {
     cluster.kill(holder).await;
     assert_note(cluster, note).await;
     cluster
-        .wait_server_event(SERVER, &event_before, "from a copy of its files that is")
+        .wait_server_event(SERVER, &event_before, "from a copy of its files that")
         .await;
     cluster.nodes[holder].start_again().await;
     cluster.wait_stable().await;

@@ -113,7 +113,7 @@ impl NodeOptions {
 }
 
 /// Beside the test's own program, since temporary folders may be in memory.
-fn folder_on_disk() -> tempfile::TempDir {
+pub fn folder_on_disk() -> tempfile::TempDir {
     let program = std::env::current_exe().expect("the test's program");
-    tempfile::tempdir_in(program.parent().expect("its folder")).expect("a working directory")
+    tempfile::tempdir_in(program.parent().expect("its folder")).expect("a folder on a disk")
 }

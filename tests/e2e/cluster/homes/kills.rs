@@ -6,12 +6,14 @@ use std::time::Duration;
 
 use fastrand::Rng;
 use futures::future::join_all;
+use jiff::Timestamp;
 use serde_json::Value;
 use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::report::figure;
 use troupe_tests::{Api, Cluster, ClusterOptions, eventually};
 
 use super::keepers::{Keeper, Programs};
+use super::notebook::wait_copy;
 use super::number_in;
 use super::shares::{Person, add_people};
 
@@ -116,6 +118,11 @@ pub async fn write_through_kills(
         for writer in &writers {
             writer.keeper.prepare(&writer.at(cluster, 0)).await;
         }
+        // Release 0.6 would lose the tables, and with them the count of lost notes.
+        let since = Timestamp::now();
+        let api = &cluster.nodes[0].api;
+        Keeper::Sqlite.write(api, 0).await;
+        wait_copy(api, Keeper::Sqlite.name(), since, SETTLED_WITHIN).await;
         for _ in 0..kills {
             let victim = busy_node(cluster, &mut random).await;
             let witness = (victim + 1) % NODES;
