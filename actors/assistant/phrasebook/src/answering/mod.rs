@@ -122,7 +122,8 @@ async fn by_search(ask: &Ask<'_>) -> Option<Outcome> {
 /// Tables, then quotations, then the tool that is not certain.
 async fn by_sources(ask: &Ask<'_>, named: &NamedFiles, mut routed: Option<Outcome>) -> Option<Outcome> {
     if let Some(outcome) = Box::pin(tables::answer(ask, named)).await {
-        if let Some([document, table]) = cited_in(&outcome).filter(|_| !named.has_sources())
+        if !named.has_sources()
+            && let Some([document, table]) = cited_in(&outcome)
             && let Some(quoted) = Box::pin(quotes::answer(ask, named)).await
             && let Some([_, text]) = cited_in(&quoted).filter(|[other, _]| *other != document)
         {
@@ -157,11 +158,10 @@ async fn by_sources(ask: &Ask<'_>, named: &NamedFiles, mut routed: Option<Outcom
 
 /// The document from which a sure answer comes, and its name.
 fn cited_in(outcome: &Outcome) -> Option<[String; 2]> {
-    outcome
-        .memo
-        .as_ref()
-        .filter(|_| outcome.is_sure())?
-        .own(tables::CITED)
+    if !outcome.is_sure() {
+        return None;
+    }
+    outcome.memo.as_ref()?.own(tables::CITED)
 }
 
 /// Notes the question that follow-ups change, unless the subject has.

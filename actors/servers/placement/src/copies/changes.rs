@@ -34,12 +34,12 @@ pub(crate) struct ChangeTracker {
     cache_folders: Vec<PathBuf>,
     bytes_max: u64,
     watch: FolderWatch,
-    baseline: Mutex<Option<Arc<Baseline>>>,
+    baseline: Mutex<Option<Arc<HomeBaseline>>>,
 }
 
 /// A state of the home that needs no copy.
 #[derive(Clone)]
-pub(crate) struct Baseline {
+pub(crate) struct HomeBaseline {
     /// Present if an equal stamp proves that nothing has changed.
     stamp: Option<u64>,
     /// The same for the events before the listing.
@@ -98,7 +98,7 @@ impl ChangeTracker {
     }
 
     /// `events` are those before the listing.
-    pub fn baseline_of(&self, scan: &HomeScan<'_>, events: Option<EventCounts>) -> Baseline {
+    pub fn baseline_of(&self, scan: &HomeScan<'_>, events: Option<EventCounts>) -> HomeBaseline {
         let entries = || {
             scan.listing
                 .entries
@@ -109,7 +109,7 @@ impl ChangeTracker {
         let inodes: HashSet<u64> = files.map(|entry| entry.metadata.ino()).collect();
         let is_whole = scan.listing.bytes <= self.bytes_max && entries().next().is_some();
         let is_reliable = is_whole && entries().all(|entry| scan.shows_changes(entry));
-        Baseline {
+        HomeBaseline {
             stamp: is_reliable.then(|| stamp_of(entries())),
             events: if is_whole && inodes.is_disjoint(scan.mapped_inodes) {
                 events
@@ -121,7 +121,7 @@ impl ChangeTracker {
         }
     }
 
-    fn present_baseline(&self, mapped_inodes: &HashSet<u64>) -> io::Result<Baseline> {
+    fn present_baseline(&self, mapped_inodes: &HashSet<u64>) -> io::Result<HomeBaseline> {
         let events = self.events();
         let listed_at = file_clock();
         let scan = HomeScan {
@@ -145,7 +145,7 @@ impl ChangeTracker {
     }
 
     /// The second node has this state.
-    pub fn note_copied(&self, baseline: &Arc<Baseline>) {
+    pub fn note_copied(&self, baseline: &Arc<HomeBaseline>) {
         *self.baseline.lock() = Some(Arc::clone(baseline));
     }
 
@@ -181,7 +181,7 @@ impl ChangeTracker {
     }
 
     /// Whether this state has the files of the baseline. A call may have removed what it had written.
-    pub fn is_unchanged_in(&self, now: &Baseline, call_began: Instant) -> bool {
+    pub fn is_unchanged_in(&self, now: &HomeBaseline, call_began: Instant) -> bool {
         let baseline = self.baseline.lock();
         let before = baseline
             .as_ref()

@@ -18,7 +18,7 @@ use troupe_store::BlobId;
 
 use crate::context::PlacementContext;
 use crate::copies::archive::HomeListing;
-use crate::copies::changes::{Baseline, ChangeTracker, file_clock};
+use crate::copies::changes::{ChangeTracker, HomeBaseline, file_clock};
 use crate::copies::chunker::ChunkStore;
 use crate::copies::chunks::{HomeScan, SegmentCache};
 use crate::copies::index::{CopyIndex, HomeVersion, write_list};
@@ -49,7 +49,7 @@ pub(super) struct HomeContent {
     /// Present if an equal stamp proves that nothing has changed since.
     pub stamp: Option<u64>,
     /// Present if the home is tracked.
-    pub baseline: Option<Arc<Baseline>>,
+    pub baseline: Option<Arc<HomeBaseline>>,
 }
 
 pub(super) struct HomeCapture {
