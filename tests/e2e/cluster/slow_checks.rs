@@ -58,7 +58,11 @@ async fn a_file_system_that_hangs_delays_only_its_server() {
     add_quick(&node, "quick").await;
     let log = node.log();
     assert_eq!(log.matches(LATE).count(), 1);
-    assert_eq!(log.matches(SHARE_LOOKUP).count(), 1, "one thread waits");
+    assert_eq!(
+        log.matches(SHARE_LOOKUP).count(),
+        2,
+        "the check and the start wait, with one thread each"
+    );
 
     machines.set_share_hangs(0, false);
     node.wait_online("stuck").await;

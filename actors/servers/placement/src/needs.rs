@@ -81,7 +81,7 @@ pub(crate) fn has_copies_of_answers(membership: &Membership) -> bool {
     membership.members.len() > 1 && membership.format() >= ClusterFormat::V7
 }
 
-fn has_working_folder(entry: &ServerEntry) -> bool {
+pub(crate) fn has_working_folder(entry: &ServerEntry) -> bool {
     matches!(
         entry.operation.transport,
         Some(Transport::Stdio { cwd: Some(_), .. })

@@ -8,12 +8,21 @@ use troupe_protocol::cluster::PlacementUnit;
 use super::snapshot;
 use crate::context::PlacementContext;
 use crate::error::PlacementError;
+use crate::needs::has_working_folder;
 
 impl PlacementContext {
     fn reason_of(&self, error: PlacementError) -> String {
         match error {
             PlacementError::Cluster(error) => self.cluster.describe(&error),
             error => error.to_string(),
+        }
+    }
+
+    /// Such a folder places its server without a check. If its file system hangs, the start must not hold up a thread of the runtime.
+    async fn wait_for_working_folder(&self, unit: &PlacementUnit) {
+        let entry = self.registry.view().get(unit.server.as_str());
+        if entry.is_some_and(|entry| has_working_folder(&entry)) {
+            self.upstreams.packages().cannot_run(&unit.server).await;
         }
     }
 }
@@ -23,6 +32,7 @@ impl HomeManager for PlacementContext {
         Box::pin(async move {
             let preparing = async {
                 self.acquirer().wait_until_ready(unit).await?;
+                self.wait_for_working_folder(unit).await;
                 self.acquirer().bind_if_writes_are_unseen(unit).await
             };
             preparing.await.map_err(|error| self.reason_of(error))?;
