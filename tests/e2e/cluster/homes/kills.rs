@@ -2,7 +2,7 @@
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use fastrand::Rng;
 use futures::future::join_all;
@@ -20,6 +20,7 @@ use super::shares::{Person, add_people};
 const NODES: usize = 3;
 const PEOPLE: usize = 3;
 const KEEPERS: [Keeper; 2] = [Keeper::Memory, Keeper::Sqlite];
+const CAUGHT_UP_WITHIN: Duration = Duration::from_secs(20);
 const KILLED_WITHIN_MS: u64 = 1_500;
 /// Keeps the number of notes of a long run small.
 const WRITE_PAUSE_MS_MAX: u64 = 60;
@@ -75,6 +76,20 @@ async fn is_behind(api: &Api) -> bool {
         is_behind |= detail.is_none_or(|detail: Value| detail["placement"]["is_copy_behind"] == true);
     }
     is_behind
+}
+
+/// A copy that has only lost its second node catches up.
+async fn stays_behind(api: &Api) -> bool {
+    let since = Instant::now();
+    eventually(
+        "a complete copy, or the end of the wait",
+        SETTLED_WITHIN,
+        async || {
+            let is_behind = is_behind(api).await;
+            (!is_behind || since.elapsed() > CAUGHT_UP_WITHIN).then_some(is_behind)
+        },
+    )
+    .await
 }
 
 /// A node that has the home of a writer, as far as it is known.
@@ -147,7 +162,7 @@ pub async fn write_through_kills(
             tokio::join!(join_all(writing), killing);
 
             cluster.wait_settled().await;
-            let waits_for_node = is_behind(&api).await;
+            let waits_for_node = stays_behind(&api).await;
             if waits_for_node {
                 outcome.kills_behind += 1;
                 cluster.nodes[victim].start_again().await;
