@@ -31,7 +31,7 @@ const VAULT_KEY: &str = "meta";
 #[rustfmt::skip]
 const LEFT_OUT: &[&str] = &[
     "id", "created_at", "created_by", "updated_at", "updated_by", "revision", "restarted_at", "former_names", "sees_claims", "origin",
-    "load_ms", "reply_ms", "context_tokens",
+    "load_ms", "reply_ms", "context_tokens", "makes_structured_calls",
     "hash", "hint", "old_secret",
 ];
 
