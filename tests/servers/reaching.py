@@ -1,6 +1,6 @@
 """An MCP server (2025-06-18, stdio) whose tools use the file, process or socket that the caller names.
 
-With --notes, the files `*.note` in its home are its resources.
+With --notes, the files `*.note` in its home are its resources. With the variable SAVE_AS, it writes that file as it ends.
 """
 import json
 import os
@@ -58,6 +58,8 @@ def main() -> None:
             reply = {"result": call(request["params"]["name"], request["params"]["arguments"])}
         if "id" in request:
             print(json.dumps({"jsonrpc": "2.0", "id": request["id"], **reply}), flush=True)
+    if "SAVE_AS" in os.environ:
+        Path.home().joinpath(os.environ["SAVE_AS"]).write_text("written")
 
 
 if __name__ == "__main__":

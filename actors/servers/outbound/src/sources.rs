@@ -59,7 +59,7 @@ impl SecretChange {
 /// Whose own processes of a command are placed in shares, apart from its first process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PeopleInShares {
-    Nobody,
+    None,
     /// The node's administrator has the node's home.
     FurtherPeople,
     Everybody,
@@ -84,7 +84,7 @@ pub trait ServerSource: Send + Sync + 'static {
     }
 
     fn people_in_shares(&self, _name: &ServerName) -> PeopleInShares {
-        PeopleInShares::Nobody
+        PeopleInShares::None
     }
 
     /// Whether Troupe decides what callers share: the server was registered without a choice.

@@ -79,6 +79,15 @@ pub struct FilesRecord {
     pub(crate) completeness: CopyCompleteness,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) newer_versions: Option<NewerVersions>,
+    /// For a first process: the files that the server's processes keep where those of all its people read them. From format 7 on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) common_files: Vec<CommonFile>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct CommonFile {
+    pub node: NodeId,
+    pub path: String,
 }
 
 /// Whether a unit's copy, with its newer versions, has every write that a call has answered.
@@ -201,6 +210,7 @@ impl FilesRecord {
             has_unseen_writes: false,
             completeness: CopyCompleteness::Unknown,
             newer_versions: None,
+            common_files: Vec::new(),
         }
     }
 

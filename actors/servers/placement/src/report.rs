@@ -124,7 +124,12 @@ impl PlacementReporter<'_> {
             let of_shares = self.warnings_on_shares(&needs.name.server, &membership, stays);
             let of_files =
                 placement.and_then(|placement| self.warning_on_files(&needs, &placement, &membership));
-            for warning in of_nodes.into_iter().chain(of_files).chain(of_shares) {
+            let of_people = self.context.warning_on_common_files(&needs.name.server);
+            for warning in [of_nodes, of_files, of_people]
+                .into_iter()
+                .flatten()
+                .chain(of_shares)
+            {
                 warnings.push(warning.with_subject(needs.name.server.as_str()));
             }
         }
@@ -294,9 +299,13 @@ impl PlacementReporter<'_> {
             }
             let reason =
                 format!("{name} cannot leave {node}, so its calls fail while that node is away: {reason}");
-            let remedy = choose_placement(format!(
+            let mut advice = format!(
                 "to keep it there, run `troupe server set {name} --on {node}`; if these files are only caches, set --only-caches"
-            ));
+            );
+            if matches!(files, LocalFiles::Written | LocalFiles::Unseen) {
+                advice += "; with --sandbox, it starts with an empty home folder that fails over";
+            }
+            let remedy = choose_placement(advice);
             return Some(
                 Warning::new(
                     WarningCode::ServerBound,

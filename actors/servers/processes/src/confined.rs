@@ -18,6 +18,7 @@ use crate::environment::inherited;
 use crate::personal_home::{needs_working_folder, use_home};
 use crate::process::{self, Pipes, ProcessTree, SpawnError};
 use crate::server_files::ServerFiles;
+use crate::single_process::OwnFolders;
 
 /// The folder of the recipes' data, in the data folder.
 const SERVER_DATA: &str = "server-data";
@@ -127,6 +128,16 @@ pub async fn start(
     }
     let (tree, pipes) = process::spawn(&program).map_err(refused)?;
     Ok((tree, pipes, protection))
+}
+
+/// The folders that a process of this command line has for itself, apart from a personal home.
+pub fn own_folders(line: &CommandLine<'_>, files: &ServerFiles) -> OwnFolders {
+    let default = files.home.working_folder();
+    let is_common = line.cwd.is_some() || needs_working_folder(line.command, line.args, default.as_deref());
+    OwnFolders {
+        working: (!is_common).then(|| default.unwrap_or_else(|| ".".into())),
+        data: files.data_folder().map(Path::to_owned),
+    }
 }
 
 /// Why this node cannot confine a command, as far as its entry shows.

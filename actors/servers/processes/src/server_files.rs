@@ -61,6 +61,10 @@ impl ServerFiles {
         files
     }
 
+    pub(crate) fn data_folder(&self) -> Option<&Path> {
+        self.root.parent()
+    }
+
     fn outdated_homes(&self) -> impl Iterator<Item = PathBuf> {
         let homes = fs::read_dir(self.root.join(REMOVED))
             .into_iter()

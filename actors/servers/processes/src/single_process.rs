@@ -1,6 +1,7 @@
 //! Prevents a server from running twice at once: a new process starts when the last one has ended, unless that still
 //! answers calls.
 
+use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -13,7 +14,6 @@ use tokio_util::io::InspectReader;
 use super::process::{GroupSignal, signal_group};
 
 /// Allows a server one process at a time.
-#[derive(Debug)]
 pub struct SingleProcess {
     permits: Arc<Semaphore>,
     /// The running processes: the last one, and replaced ones that still answer calls.
@@ -21,6 +21,27 @@ pub struct SingleProcess {
     output_bytes: AtomicU64,
     /// The home of the last process, if that is a further person's without a sandbox.
     pub personal_home: Mutex<Option<PathBuf>>,
+    /// Those of the last process, if that has no sandbox.
+    pub own_folders: Mutex<OwnFolders>,
+    last_look: Mutex<Option<(u32, LastLook)>>,
+}
+
+/// Reads what the system tells about a process that has ended.
+pub type LastLook = Box<dyn FnOnce() + Send + Sync>;
+
+/// The folders that a process does not have in common with those of the server's other people.
+#[derive(Debug, Clone, Default)]
+pub struct OwnFolders {
+    /// Its first working directory, unless all of them start there.
+    pub working: Option<PathBuf>,
+    /// The node's data folder.
+    pub data: Option<PathBuf>,
+}
+
+impl fmt::Debug for SingleProcess {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("SingleProcess").field(&self.ids()).finish()
+    }
 }
 
 /// A process that runs until this is dropped.
@@ -41,6 +62,8 @@ impl Default for SingleProcess {
             running: watch::Sender::new(Vec::new()),
             output_bytes: AtomicU64::new(0),
             personal_home: Mutex::default(),
+            own_folders: Mutex::default(),
+            last_look: Mutex::default(),
         }
     }
 }
@@ -87,6 +110,19 @@ impl SingleProcess {
     /// What the processes have written to Troupe, and so not to a file.
     pub fn output_bytes(&self) -> u64 {
         self.output_bytes.load(Ordering::Relaxed)
+    }
+
+    /// Has `look` run when this process has ended, before the system forgets it.
+    pub fn look_at_end(&self, process: u32, look: LastLook) {
+        *self.last_look.lock() = Some((process, look));
+    }
+
+    /// Runs what [`look_at_end`](Self::look_at_end) has got for this process.
+    pub fn take_last_look(&self, process: u32) {
+        let look = self.last_look.lock().take_if(|(awaited, _)| *awaited == process);
+        if let Some((_, look)) = look {
+            look();
+        }
     }
 
     /// Kills all processes, and all that they started.

@@ -94,7 +94,7 @@ async fn a_server_whose_copy_is_behind_waits_for_its_node_until_one_command_allo
             .ok();
         notebook.assert_has(&["first", "uncopied"], &[]).await;
         cluster
-            .wait_server_event(SERVER, &event_before, "changes are missing")
+            .wait_server_event(SERVER, &event_before, "since, and those changes are missing")
             .await;
 
         cluster.nodes[0].start_again().await;

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use troupe_tests::cluster::servers::{first_answer, try_call};
 use troupe_tests::cluster::{SETTLED_WITHIN, notes};
 use troupe_tests::files::files_containing;
+use troupe_tests::node::folder_on_disk;
 use troupe_tests::report::figure;
 use troupe_tests::{Api, Cluster, ClusterOptions, Node, eventually, parts};
 
@@ -307,6 +308,44 @@ async fn without_a_sandbox_a_home_moves_and_a_write_outside_it_binds_only_its_sh
 }
 
 #[tokio::test]
+async fn a_write_at_the_end_of_a_process_binds_it_unless_it_is_in_a_personal_home() {
+    let folder = folder_on_disk();
+    let options = ClusterOptions::default().environment("HOME", folder.path().to_str().unwrap());
+    let mut cluster = options.founder_data(folder.path().join("0")).start(1).await;
+    cluster
+        .join_with(|options| options.data(folder.path().join("1")))
+        .await;
+    cluster
+        .explained(async |cluster: &mut Cluster| {
+            let node = &cluster.nodes[0];
+            let script = concat!(env!("CARGO_MANIFEST_DIR"), "/servers/reaching.py");
+            let command = ["python3", script].map(str::to_owned);
+            node.add_server_with(SERVER, &["--env", "SAVE_AS=saved"], &command)
+                .await;
+            let person = add_people(node, 1).await[0].at(node);
+            for caller in [&node.api, &person] {
+                try_call(caller, SERVER, "own", &json!({ "target": "process" }))
+                    .await
+                    .unwrap();
+            }
+            let status = node.cli(&["status"]).await.stdout;
+            assert!(!status.contains("fail over"), "{status}");
+
+            node.cli(&["server", "restart", SERVER]).await.ok();
+            let warning = cluster.wait_warning(0, "server_bound", SERVER).await;
+            assert!(warning.contains("has written to the disk"), "{warning}");
+            let saved = first_answer(&person, SERVER, "read", &json!({ "target": "~/saved" })).await;
+            assert_eq!(saved, "written");
+            let status = node.cli(&["status"]).await.stdout;
+            assert!(
+                !status.contains("Some people") && !status.contains("1 person"),
+                "{status}"
+            );
+        })
+        .await;
+}
+
+#[tokio::test]
 async fn people_list_and_call_tools_while_the_first_process_waits_for_its_node() {
     if parts::sandbox().is_none() {
         return;
@@ -339,6 +378,13 @@ async fn people_list_and_call_tools_while_the_first_process_waits_for_its_node()
                     .ok();
                 assert_eq!(tools["items"][0]["name"], "write");
             }
+            let api = &cluster.nodes[witness].api;
+            eventually("the server to be degraded", SPREAD_WITHIN, async || {
+                let detail = api.try_get("/api/v1/servers/notes").await?;
+                assert_ne!(detail["status"], "offline");
+                (detail["status"] == "degraded").then_some(())
+            })
+            .await;
         })
         .await;
 }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use serde_json::{Value, json};
 use troupe_tests::mcp::{self, Era};
+use troupe_tests::node::folder_on_disk;
 use troupe_tests::{Api, Cluster, Node, NodeOptions, eventually, parts};
 
 use super::confinement::{with_landlock_alone, with_namespaces};
@@ -284,4 +285,51 @@ async fn the_resources_of_the_administrator_are_in_no_list_of_another_person() {
             assert!(list.contains(own) && !list.contains(foreign), "{list}");
         }
     }
+}
+
+#[tokio::test]
+async fn people_are_refused_while_a_command_keeps_data_beside_its_script_or_in_its_working_folder() {
+    let home = folder_on_disk();
+    let node = NodeOptions::default().environment("HOME", home.path().to_str().unwrap());
+    let node = node.start().await;
+    let ada = Person::add(&node, "ada").await.api;
+    let bob = Person::add(&node, "bob").await.api;
+    let project = folder_on_disk();
+    let script = project.path().join("server.py").display().to_string();
+    fs::copy(reaching().last().unwrap(), &script).unwrap();
+    node.add_server("desk", &["python3".to_owned(), script]).await;
+    let beside = |name: &str| project.path().join(name).display().to_string();
+
+    // The first of these binds the server, which must not end the watch.
+    for harmless in ["~/notes".to_owned(), beside("desk.log")] {
+        call(&node.api, "write", &harmless).await.unwrap();
+        call(&ada, "write", &harmless).await.unwrap();
+    }
+    call(&node.api, "write", &beside("notes.json")).await.unwrap();
+    let refusal = call(&bob, "read", &beside("notes.json")).await.unwrap_err();
+    assert_has(&refusal, &["outside your home folder", "--sharing shared"]);
+    assert!(!refusal.contains(&beside("")), "{refusal}");
+    assert_has(
+        &run(&node, "status").await.stdout,
+        &["desk keeps data in", "--sandbox"],
+    );
+    call(&node.api, "read", &beside("notes.json")).await.unwrap();
+
+    printed(&node, "server set desk --sharing shared").await;
+    call(&bob, "read", &beside("notes.json")).await.unwrap();
+    printed(&node, "server set desk --sharing per_principal").await;
+    call(&bob, "read", &beside("notes.json")).await.unwrap_err();
+    fs::remove_file(beside("notes.json")).unwrap();
+    printed(&node, "node compact").await;
+    assert_eq!(call(&ada, "read", "~/notes").await.unwrap(), "written");
+
+    let working = folder_on_disk();
+    printed(
+        &node,
+        &format!("server set desk --cwd {}", working.path().display()),
+    )
+    .await;
+    let withheld = call(&ada, "write", "of-ada").await.unwrap_err();
+    assert_has(&withheld, &["it has run", "--sharing shared"]);
+    call(&bob, "read", "of-ada").await.unwrap_err();
 }

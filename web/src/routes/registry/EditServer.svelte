@@ -151,7 +151,7 @@
         <input id="{id}-cwd" class="field font-mono text-xs" autocomplete="off" spellcheck="false" placeholder="default: working directory of the node" bind:value={cwd} />
       </div>
       <PairFields legend="Environment variables" what="variable" example="API_TOKEN" bind:pairs />
-      <ProcessFields bind:form={process} />
+      <ProcessFields bind:form={process} wasSandboxed={!!server?.operation.sandbox} />
       <PlacementFields bind:form={placement} />
     {:else if transport?.type === "grpc"}
       <GrpcFields bind:form={grpc} hasDescriptors={transport.descriptors !== undefined} />

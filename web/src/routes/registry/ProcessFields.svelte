@@ -1,7 +1,7 @@
 <script lang="ts">
   import type { Kind, ProcessForm } from "$lib/sandbox";
 
-  let { form = $bindable(), canSandbox = true }: { form: ProcessForm; canSandbox?: boolean } = $props();
+  let { form = $bindable(), canSandbox = true, wasSandboxed }: { form: ProcessForm; canSandbox?: boolean; wasSandboxed?: boolean } = $props();
 
   const FIELDS: [kind: Kind, label: string, example: string][] = [
     ["read", "Paths to read", "/srv/docs"],
@@ -9,6 +9,7 @@
     ["host", "Hosts to connect to", "api.example.com"],
   ];
   const id = $props.id();
+  const isSwitched = $derived(wasSandboxed !== undefined && wasSandboxed !== form.isSandboxed);
 </script>
 
 <fieldset class="space-y-3">
@@ -20,6 +21,7 @@
       {:else if canSandbox}The server can use system files, its own package, a private home folder, and what you list here: one path or host in each line.
       {:else}This package cannot run in the sandbox. Clear the checkbox to install it.{/if}
     </p>
+    {#if isSwitched}<p class="text-warn mt-1 text-sm" role="status">The server gets another home folder, and no longer finds the files in its present one. They are kept, and return when you take this change back.</p>{/if}
   </div>
   {#if form.isSandboxed && canSandbox}
     <div class="grid gap-3 sm:grid-cols-3">

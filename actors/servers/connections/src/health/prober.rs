@@ -300,6 +300,7 @@ impl Prober {
     fn failed(&mut self, failure: ProbeFailure) -> Arc<HealthReport> {
         let is_first_start = failure.is_starting && self.judge.status() == HealthStatus::Testing;
         let sight = match failure {
+            _ if self.ground.reach.is_partly_away(&self.name) => ProbeObservation::PartlyAway,
             ProbeFailure {
                 is_starting: true, ..
             } => ProbeObservation::Starting,

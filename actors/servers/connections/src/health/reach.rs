@@ -83,6 +83,11 @@ pub trait ProbeTransport: Send + Sync + 'static {
         None
     }
 
+    /// Whether the first process waits for its node, while other nodes serve the server's people.
+    fn is_partly_away(&self, _name: &ServerName) -> bool {
+        false
+    }
+
     /// Adds a line to a server's log.
     fn note(&self, _name: &ServerName, _text: &str) {}
 }
@@ -117,6 +122,10 @@ impl ProbeTransport for UpstreamsHandle {
             UpstreamState::Connecting { progress } => progress,
             _ => None,
         }
+    }
+
+    fn is_partly_away(&self, name: &ServerName) -> bool {
+        self.local_servers().is_partly_away(name)
     }
 
     fn note(&self, name: &ServerName, text: &str) {

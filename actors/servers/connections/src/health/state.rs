@@ -7,7 +7,7 @@
 //! |---|---|---|
 //! | testing | an answer | online |
 //! | testing | a failure | offline |
-//! | any | the server is reached and rejects what working servers serve | degraded |
+//! | any | the server is reached and rejects what working servers serve, or serves only some of its people | degraded |
 //! | online | a failure, the connection lost, two slow answers in a row | degraded |
 //! | degraded | three failures in a row | offline |
 //! | degraded, offline | two quick answers in a row | online |
@@ -41,6 +41,8 @@ pub(crate) enum ProbeObservation {
     },
     /// Other people's calls wait behind a call of a silent process.
     Blocked,
+    /// Its first process waits for a node, while other nodes serve its people.
+    PartlyAway,
     /// The connection was lost.
     Lost,
 }
@@ -88,7 +90,10 @@ impl StatusEvaluator {
         match sight {
             ProbeObservation::Answered { .. } | ProbeObservation::Rejected => self.was_lasting = false,
             ProbeObservation::Failed { is_lasting } => self.was_lasting = is_lasting,
-            ProbeObservation::Starting | ProbeObservation::Blocked | ProbeObservation::Lost => {}
+            ProbeObservation::Starting
+            | ProbeObservation::Blocked
+            | ProbeObservation::PartlyAway
+            | ProbeObservation::Lost => {}
         }
         self.status
     }
@@ -113,7 +118,7 @@ impl StatusEvaluator {
                 self.slow = 0;
             }
             ProbeObservation::Starting => {}
-            ProbeObservation::Blocked => {
+            ProbeObservation::Blocked | ProbeObservation::PartlyAway => {
                 self.failures = 0;
                 self.quick = 0;
             }
@@ -124,7 +129,9 @@ impl StatusEvaluator {
         use HealthStatus::{Degraded, Disabled, Offline, Online, Testing};
         match (self.status, sight) {
             (Disabled, _) => Disabled,
-            (_, ProbeObservation::Rejected | ProbeObservation::Blocked) => Degraded,
+            (_, ProbeObservation::Rejected | ProbeObservation::Blocked | ProbeObservation::PartlyAway) => {
+                Degraded
+            }
             (_, ProbeObservation::Failed { is_lasting: true }) => Offline,
             (Testing, ProbeObservation::Answered { .. }) => Online,
             (Testing, ProbeObservation::Starting | ProbeObservation::Lost) => Testing,

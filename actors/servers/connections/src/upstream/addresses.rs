@@ -21,7 +21,7 @@ impl ConnectionAddresses {
     fn share_of(&self, name: &ServerName, identity: &ConnectionIdentity) -> Option<(Share, String)> {
         let is_in_share = !identity.is_shared()
             && match self.servers.people_in_shares(name) {
-                PeopleInShares::Nobody => false,
+                PeopleInShares::None => false,
                 PeopleInShares::FurtherPeople => identity.is_of_further_person(&self.gate),
                 PeopleInShares::Everybody => true,
             };

@@ -68,7 +68,7 @@ pub(crate) use pooled_server::busy::BusyState;
 pub use processes::node_memory::NodeMemory;
 pub use processes::process_tree::mapped_inodes;
 pub use processes::usage::TreeUsage;
-pub use processes::{HomeManager, ServerProcesses, WriteEvidence};
+pub use processes::{HomeManager, ServerProcesses, WatchedWrites, WriteEvidence};
 pub use retry::is_idempotent;
 pub use session::StoredSessions;
 pub use stored_lists::StoredLists;

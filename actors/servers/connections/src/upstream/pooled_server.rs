@@ -8,7 +8,7 @@
 //! - here: the state of the link; `requests`: a request over it; `trace_step`: that request in traces
 //! - parts with their own data: `config`, `phase`, `placement`, `handshake`, `activity`, `files`, `subscriptions`, `log_level`, `lists`,
 //!   `circuit`, `session_use`
-//! - procedures: `busy`, `idle_stop`, `newer_era`, `refusals`, `user_roots`
+//! - procedures: `busy`, `common_files`, `exposure`, `idle_stop`, `newer_era`, `refusals`, `user_roots`
 //! - `messages`: to its actor; `news`: to other nodes
 
 use std::collections::HashSet;
@@ -65,6 +65,7 @@ use troupe_server_log::LogRing;
 mod activity;
 pub(in crate::upstream) mod busy;
 pub(super) mod circuit;
+mod common_files;
 pub(super) mod config;
 mod exposure;
 mod files;
@@ -374,8 +375,7 @@ impl PooledServer {
             connection.suspend(false);
         }
         self.session.release_session(connection).await;
-        self.wait_for_late_writes(connection).await;
-        connection.close().await;
+        self.close_after_late_writes(connection).await;
     }
 
     /// Waits for the end of all processes, including aborted starts and replaced processes. Without a lease,
@@ -403,8 +403,7 @@ impl PooledServer {
                 return connection.kill().await;
             }
             if connection.calls_in_flight() == 0 || Instant::now() >= until {
-                self.wait_for_late_writes(connection).await;
-                return connection.close().await;
+                return self.close_after_late_writes(connection).await;
             }
             connection.allow_next_process();
         }
@@ -552,9 +551,12 @@ impl PooledServer {
         }
     }
 
-    async fn wait_for_late_writes(&self, connection: &Connection) {
+    async fn close_after_late_writes(&self, connection: &Connection) {
         if connection.is_process() && self.config.options.lock().may_save_late {
-            self.files.wait_for_late_writes(&self.placement.cluster).await;
+            let cluster = &self.placement.cluster;
+            Box::pin(self.files.close_after_late_writes(cluster, connection.close())).await;
+        } else {
+            connection.close().await;
         }
     }
 

@@ -12,6 +12,7 @@ pub(super) mod running_calls;
 pub(super) mod usage;
 
 use std::collections::HashMap;
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
@@ -20,6 +21,7 @@ use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use troupe_protocol::cluster::PlacementUnit;
+use troupe_protocol::server::ServerName;
 
 use running_calls::RunningCalls;
 use troupe_processes::single_process::SingleProcess;
@@ -40,6 +42,9 @@ pub trait HomeManager: Send + Sync + 'static {
         evidence: WriteEvidence,
     ) -> BoxFuture<'a, Result<(), String>>;
 
+    /// Whether the server's people must not use their own processes, because of [`WriteEvidence::CommonFile`].
+    fn has_common_files(&self, server: &ServerName) -> bool;
+
     /// Precedes each call of a process in the home whose name ends with `owner`.
     fn before_call<'a>(&'a self, unit: &'a PlacementUnit, owner: &'a str) -> BoxFuture<'a, ()>;
 
@@ -53,12 +58,24 @@ pub trait HomeManager: Send + Sync + 'static {
 }
 
 /// What is known of a process's files outside its home.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum WriteEvidence {
+    /// It has written this file, which the processes of all the server's people can read.
+    CommonFile(PathBuf),
     /// It has written there.
     Seen,
     /// It may have written there.
     Unseen,
+}
+
+/// The writes of a unit's processes that are reported.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum WatchedWrites {
+    #[default]
+    None,
+    /// For a unit that is bound to its node already.
+    CommonFiles,
+    All,
 }
 
 /// The name of a home is the time of its server's registration, a dash, and its owner.
@@ -99,7 +116,7 @@ impl ProcessesByUnit {
             running: Arc::default(),
             starts: tokio::sync::RwLock::default(),
             calls_by_home: Mutex::default(),
-            watches_writes: AtomicBool::new(false),
+            watched_writes: Mutex::default(),
             has_copied_homes: AtomicBool::new(false),
             has_other_callers: AtomicBool::new(false),
             killed_at: Mutex::default(),
@@ -118,7 +135,7 @@ pub struct ServerProcesses {
     starts: tokio::sync::RwLock<()>,
     /// By the end of the home's name.
     calls_by_home: Mutex<HashMap<String, Weak<RunningCalls>>>,
-    watches_writes: AtomicBool,
+    watched_writes: Mutex<WatchedWrites>,
     has_copied_homes: AtomicBool,
     /// Whether a caller who is no administrator has called, so that each further process is confined.
     pub(in crate::upstream) has_other_callers: AtomicBool,
@@ -167,13 +184,16 @@ impl ServerProcesses {
         self.has_copied_homes.load(Ordering::SeqCst)
     }
 
-    /// Sets whether writes to disks are reported.
-    pub fn watch_writes(&self, watches: bool) {
-        self.watches_writes.store(watches, Ordering::Relaxed);
+    pub fn watch_writes(&self, watched: WatchedWrites) {
+        *self.watched_writes.lock() = watched;
+    }
+
+    pub(in crate::upstream) fn watched_writes(&self) -> WatchedWrites {
+        *self.watched_writes.lock()
     }
 
     pub(in crate::upstream) fn watches_writes(&self) -> bool {
-        self.watches_writes.load(Ordering::Relaxed)
+        self.watched_writes() != WatchedWrites::None
     }
 
     pub fn are_running(&self) -> bool {

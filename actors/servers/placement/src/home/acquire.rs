@@ -104,7 +104,7 @@ impl FilesAcquirer<'_> {
         let local = self.context.local(name);
         let is_acquired = |needs: &ServerRequirements, placement: &Placement| {
             let processes = self.context.upstreams.local_servers().processes(name);
-            processes.watch_writes(self.context.watches_writes(needs));
+            processes.watch_writes(self.context.watched_writes(needs));
             processes.set_copied_homes(needs.is_carried());
             let is_held = needs
                 .files
@@ -335,9 +335,13 @@ impl FilesAcquirer<'_> {
             return Ok(HomeSource::Complete(copy, Some(text)));
         }
         let age_s = (clock::now().unix_ms() - copy.taken_at.unix_ms()).max(0) / 1_000;
+        let loss = if files.completeness.is_behind() {
+            format!("It has changed them on {holder} since, and")
+        } else {
+            format!("If it changed them on {holder} after that,")
+        };
         let text = format!(
-            "{name} goes on at {node} from a copy of its files that is {age_s} s old. If it changed them on {holder} after \
-             that, those changes are missing."
+            "{name} goes on at {node} from a copy of its files that is {age_s} s old. {loss} those changes are missing."
         );
         Ok(HomeSource::Different(Some(copy), Severity::Warning, text))
     }

@@ -211,6 +211,7 @@ impl HomeBackups<'_> {
                     files.holder = current.holder;
                     files.claims = files.claims.max(current.claims);
                     files.has_unseen_writes = current.has_unseen_writes;
+                    files.common_files = current.common_files;
                     files.written_on = current.written_on.or(files.written_on);
                 }
                 files.is_restored = true;

@@ -28,6 +28,7 @@ pub(crate) async fn run(shared: Arc<PlacementContext>) {
 
 pub(crate) async fn delete_expired(shared: &PlacementContext) -> Result<(), PlacementError> {
     shared.upstreams.local_servers().remove_outdated_homes();
+    shared.forget_deleted_common_files().await?;
     let registry = &shared.registry;
     for summary in registry.soft_deleted().all()? {
         let Some(name) = summary.folder.as_deref() else {

@@ -4,6 +4,7 @@ use futures::future::BoxFuture;
 use tokio::time::Instant;
 use troupe_connections::upstream::{HomeManager, WriteEvidence};
 use troupe_protocol::cluster::PlacementUnit;
+use troupe_protocol::server::ServerName;
 
 use super::snapshot;
 use crate::context::PlacementContext;
@@ -52,6 +53,10 @@ impl HomeManager for PlacementContext {
             let noted = self.acquirer().note_writes(unit, evidence).await;
             noted.map_err(|error| self.reason_of(error))
         })
+    }
+
+    fn has_common_files(&self, server: &ServerName) -> bool {
+        self.common_file_of(server).is_some()
     }
 
     fn before_call<'a>(&'a self, unit: &'a PlacementUnit, owner: &'a str) -> BoxFuture<'a, ()> {

@@ -54,7 +54,7 @@ impl FilesAcquirer<'_> {
                 } else {
                     WriteEvidence::Seen
                 };
-                self.note_written_here(&needs, evidence).await
+                self.note_written_here(&needs, &evidence).await
             }
             // Its command has just named a path of that node, and the planner is about to place it there.
             Some(_) if needs.written_on.is_none() && placement.moving.is_none() => {
@@ -67,12 +67,12 @@ impl FilesAcquirer<'_> {
     async fn note_written_here(
         self,
         needs: &ServerRequirements,
-        evidence: WriteEvidence,
+        evidence: &WriteEvidence,
     ) -> Result<(), PlacementError> {
         let has_format = self.context.cluster.membership().format() >= ClusterFormat::V7;
         let note = |files: &mut FilesRecord| {
             files.written_on = Some(self.context.own);
-            files.has_unseen_writes = evidence == WriteEvidence::Unseen && has_format;
+            files.has_unseen_writes = *evidence == WriteEvidence::Unseen && has_format;
             Ok(())
         };
         self.context.change_files(&needs.key(), note).await
@@ -108,6 +108,9 @@ impl FilesAcquirer<'_> {
         name: &PlacementUnit,
         evidence: WriteEvidence,
     ) -> Result<(), PlacementError> {
+        if let WriteEvidence::CommonFile(path) = &evidence {
+            self.context.note_common_file(&name.server, path).await?;
+        }
         let Some(needs) = self.context.needs(name) else {
             return Ok(());
         };
@@ -118,18 +121,17 @@ impl FilesAcquirer<'_> {
                 .then(|| self.context.needs(&PlacementUnit::first(&name.server)));
             let writer = first.flatten().unwrap_or(needs);
             if writer.written_on.is_none() {
-                match self.note_written_here(&writer, evidence).await {
+                match self.note_written_here(&writer, &evidence).await {
                     // It cannot fail over, and works even with a full disk. The next check tries again.
                     Err(_) if self.context.cluster.membership().members.len() == 1 => return Ok(()),
                     noted => noted?,
                 }
             }
         }
-        self.context
-            .upstreams
-            .local_servers()
-            .processes(name)
-            .watch_writes(false);
+        if let Some(needs) = self.context.needs(name) {
+            let processes = self.context.upstreams.local_servers().processes(name);
+            processes.watch_writes(self.context.watched_writes(&needs));
+        }
         Ok(())
     }
 

@@ -11,6 +11,7 @@
 //! - `answers`: the copies that answers wait for; `newest`: how the second node keeps them
 //! - `transfer`: a copy between nodes; `whole_archives`: the same for copies from before format 5
 //! - `hooks`: what connections ask before starts and answers; `acquire`: how a node becomes the holder; `local_files`: what keeps it from that
+//! - `common_files`: data outside the homes that people would share
 //! - `revert`: back to the copy between calls; `snapshot`: back to before an upgrade
 //! - `backup`: homes in backups; `expiry`: the end of what removals have set aside; `erase`: the homes of an erased user
 //! - `gather`: the homes of a server of format 3, which were on several nodes; `divide`: those that were not with their shares
@@ -21,6 +22,7 @@ pub(crate) mod acquire;
 pub(crate) mod answers;
 pub(crate) mod backup;
 mod capture;
+mod common_files;
 pub(crate) mod copy;
 pub(crate) mod divide;
 pub(crate) mod erase;

@@ -87,6 +87,7 @@ pub struct ProcessTree {
     is_gone: bool,
     /// Removed after the processes have been killed.
     record: Option<RecordGuard>,
+    observer: Option<Box<dyn Fn(u32) + Send + Sync>>,
 }
 
 /// Limits for a process and each process that it starts; `None` for the node's own limit.
@@ -136,6 +137,7 @@ pub fn spawn_with_empty_env(
         child,
         is_gone: false,
         record: None,
+        observer: None,
     };
     let pipes = (
         tree.child.stdin().take(),
@@ -188,6 +190,24 @@ pub async fn input_read(stdin: &ChildStdin) {
     }
     let _ = stdin;
     std::future::pending().await
+}
+
+/// Waits until a child has ended, without reaping it. `None` at once where the system cannot do that.
+async fn exited(process: u32) -> Option<()> {
+    #[cfg(target_os = "linux")]
+    {
+        use rustix::process::{Pid, PidfdFlags, pidfd_open};
+        let process = Pid::from_raw(i32::try_from(process).ok()?)?;
+        let handle = pidfd_open(process, PidfdFlags::empty()).ok()?;
+        // It becomes readable at the end. tokio's `AsyncFd` would need unsafe code.
+        let handle = tokio::net::unix::pipe::Receiver::from_owned_fd_unchecked(handle).ok()?;
+        handle.readable().await.ok()
+    }
+    #[cfg(not(target_os = "linux"))]
+    {
+        let _ = process;
+        None
+    }
 }
 
 /// A signal to a process group.
@@ -300,6 +320,11 @@ impl ProcessTree {
         self.record = self.id().and_then(|id| guard.record(id, command));
     }
 
+    /// Calls the observer with the ID of the process when that has ended, while the system still knows it.
+    pub fn show_end_to(&mut self, observer: impl Fn(u32) + Send + Sync + 'static) {
+        self.observer = Some(Box::new(observer));
+    }
+
     /// The id of the process itself.
     pub fn id(&self) -> Option<u32> {
         self.child.id()
@@ -317,6 +342,11 @@ impl ProcessTree {
 
     /// Waits until the process ends; returns its exit status.
     pub async fn ended(&mut self) -> String {
+        if let Some((observer, process)) = self.observer.as_ref().zip(self.id())
+            && exited(process).await.is_some()
+        {
+            observer(process);
+        }
         match self.child.wait().await {
             Ok(status) => describe(status),
             Err(error) => format!("the exit status of the process is unknown ({error})"),

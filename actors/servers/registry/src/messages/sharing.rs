@@ -1,4 +1,4 @@
-//! What the registry's handle says about who shares the process of a command.
+//! What the registry's handle says about who shares the process of a command, and what its recipe knows.
 
 use std::sync::Arc;
 
@@ -7,7 +7,7 @@ use troupe_outbound::sources::PeopleInShares;
 use troupe_protocol::server::{Operation, ServerJson, ServerName};
 
 use super::{RegistryContext, RegistryHandle};
-use crate::recipe::{DefaultSharing, cache_folders};
+use crate::recipe::{DefaultSharing, cache_folders, read_only_tools};
 use crate::view::ListedServer;
 
 impl RegistryContext {
@@ -70,15 +70,28 @@ impl RegistryHandle {
                 PeopleInShares::Everybody
             }
             _ if self.personal_process(name).is_some() => PeopleInShares::FurtherPeople,
-            _ => PeopleInShares::Nobody,
+            _ => PeopleInShares::None,
         }
     }
 
     /// The folders in the homes of a command that hold only caches.
     pub fn cache_folders(&self, name: &ServerName) -> Vec<String> {
+        self.read_recipe(name, cache_folders)
+    }
+
+    /// The tools of a command that its recipe knows to be read-only.
+    pub fn read_only_tools(&self, name: &ServerName) -> Vec<String> {
+        self.read_recipe(name, read_only_tools)
+    }
+
+    fn read_recipe(
+        &self,
+        name: &ServerName,
+        read: fn(&Operation, &[ServerJson]) -> Vec<String>,
+    ) -> Vec<String> {
         let view = self.load();
         match view.entry(name.as_str()).zip(self.shared.sharing_facts.get()) {
-            Some((entry, facts)) => cache_folders(&entry.operation, (facts.recipes)()),
+            Some((entry, facts)) => read(&entry.operation, (facts.recipes)()),
             None => Vec::new(),
         }
     }

@@ -55,10 +55,19 @@ impl DefaultSharing {
 
 /// The folders in a command's home that hold only caches, as far as a recipe knows.
 pub(crate) fn cache_folders(operation: &Operation, recipes: &[ServerJson]) -> Vec<String> {
+    details_of(operation, recipes).cache_folders
+}
+
+/// The tools of a command that only read, as far as a recipe knows.
+pub(crate) fn read_only_tools(operation: &Operation, recipes: &[ServerJson]) -> Vec<String> {
+    details_of(operation, recipes).read_only_tools
+}
+
+fn details_of(operation: &Operation, recipes: &[ServerJson]) -> RecipeDetails {
     let recipe = StoredCommand::of(operation).and_then(|command| command.recipe_among(recipes));
-    recipe.map_or_else(Vec::new, |(manifest, _)| {
-        RecipeDetails::of(manifest).cache_folders
-    })
+    recipe
+        .map(|(manifest, _)| RecipeDetails::of(manifest))
+        .unwrap_or_default()
 }
 
 /// A command without the values of its variables, which are sealed.
@@ -89,7 +98,7 @@ impl<'a> StoredCommand<'a> {
         })
     }
 
-    /// From any registry, or as an installed script: the recipe grants nothing here, and a missed one would mix people's data.
+    /// From any registry, or as an installed script: the recipe grants nothing that a server could not claim itself, and a missed one would mix people's data.
     fn runs(&self, manifest: &ServerJson, package: &Package) -> bool {
         if let Some(runner) = &self.runner {
             return runner

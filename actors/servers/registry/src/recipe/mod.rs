@@ -16,7 +16,7 @@ use troupe_outbound::runner::PackageTool;
 use troupe_protocol::server::{Package, ServerJson};
 
 pub use default_sharing::DefaultSharing;
-pub(crate) use default_sharing::cache_folders;
+pub(crate) use default_sharing::{cache_folders, read_only_tools};
 pub use installed::{complete_request, keeps_data_over_upgrade, without_sandbox};
 pub(crate) use pasted::{PackageUse, RecipeNeeds};
 
@@ -37,6 +37,8 @@ struct RecipeDetails {
     is_stateless: bool,
     /// The folders in its home that hold only caches. No answer waits for the copy of a change there.
     cache_folders: Vec<String>,
+    /// The tools that change nothing, for versions that do not annotate them. The chat calls them without an approval.
+    read_only_tools: Vec<String>,
     people: PeopleDetails,
 }
 

@@ -156,20 +156,23 @@ pub async fn warn_of_left_files(
              files are kept, and return when you take this change back"
         ));
     }
-    let Some(reason) = placement["bound_by"].as_str() else {
-        return Ok(());
-    };
     let Some(node) = placement["nodes"][0].as_str() else {
         return Ok(());
     };
-    let warning = format!("warning: {name} has files on {node}: {reason}");
-    if asks_for_sandbox && detail["operation"]["sandbox"].is_null() {
+    let reason = placement["bound_by"].as_str();
+    // Troupe has not seen the files from before the server was added.
+    let warning = match reason {
+        Some(reason) => format!("warning: {name} has files on {node}: {reason}"),
+        None => format!("warning: {name} may have files on {node}"),
+    };
+    let operation = &detail["operation"];
+    if asks_for_sandbox && operation["sandbox"].is_null() && operation["stateless"] != true {
         output.note(&format!(
             "{warning}. In the sandbox it has another home folder, and finds these files only if its command names them and \
              --allow-write allows them. They are kept, and --no-sandbox goes back to them"
         ));
     }
-    if on.is_some_and(|on| on != node) {
+    if reason.is_some() && on.is_some_and(|on| on != node) {
         output.note(&format!(
             "{warning}. --on moves no files, and `troupe status` warns if they keep the server on a node that does not match"
         ));
@@ -198,10 +201,7 @@ pub fn lines(operation: &Operation, placement: Option<&ServerPlacement>) -> Vec<
             );
             lines.push(("  earlier copy", text));
         }
-        match &placement.bound_by {
-            Some(files) => lines.push(("  bound by", files.clone())),
-            None => lines.extend(placement.on_failure.clone().map(|text| ("  failover", text))),
-        }
+        lines.extend(placement.on_failure.clone().map(|text| ("  failover", text)));
         lines.extend(describe_people(placement).map(|text| ("personal homes", text)));
     }
     lines.extend(operation.on.clone().map(|on| ("only on", on)));

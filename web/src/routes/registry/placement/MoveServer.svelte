@@ -33,7 +33,7 @@
 </script>
 
 <Confirm title="Move {name}" action={leavesFiles ? "Move without the files" : "Move"} danger={leavesFiles} onconfirm={move} {onclose}>
-  <p>Running calls finish first, and the private home folder of a sandboxed server moves with it. What the server keeps only in memory is lost. A move can take five minutes.</p>
+  <p>Running calls finish first. The private home folder of a sandboxed server moves with it, and the move is refused if files or changes would stay behind. What the server keeps only in memory is lost. A move can take five minutes.</p>
   {#if cluster.error}<Problem error={cluster.error} what="The nodes could not be loaded" />{/if}
   <div>
     <label class="label" for="{id}-node">New home node</label>

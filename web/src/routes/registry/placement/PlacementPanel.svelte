@@ -15,8 +15,7 @@
     "Home node": placement.home,
     "Second node": placement.second && `${placement.second}${placement.is_copy_behind ? " (lacks some answered changes)" : ""}`,
     "Home folders last copied": !placement.is_copy_behind && placement.copied_at && moment(placement.copied_at),
-    "Bound by": placement.bound_by,
-    Failover: !placement.bound_by && placement.on_failure,
+    Failover: placement.on_failure,
     "Personal homes": Object.entries(placement.people ?? {}).map(([node, count]) => `${count} on ${node}`).join(", "),
   });
 </script>

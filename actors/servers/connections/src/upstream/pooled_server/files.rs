@@ -11,9 +11,9 @@ use troupe_runtime::boxed;
 use troupe_server_log::LogRing;
 
 use crate::upstream::connection_key::ConnectionIdentity;
-use crate::upstream::processes::disk_writes::{self, DiskWrites, WriteCause};
+use crate::upstream::processes::disk_writes::{self, DiskWrites, EndingProcess, WriteCause};
 use crate::upstream::processes::running_calls::{RunningCall, RunningCalls};
-use crate::upstream::processes::{ServerProcesses, WriteEvidence};
+use crate::upstream::processes::{ServerProcesses, WatchedWrites, WriteEvidence};
 
 /// How long after a change a process keeps running. Callers wait as long when its server moves or restarts.
 const LATE_SAVE_WINDOW: Duration = Duration::from_secs(2);
@@ -157,34 +157,77 @@ impl ProcessFiles {
         *written_back = Some(process);
     }
 
-    /// Comes before the input of a process is closed. A server may save after its answer, and many end as soon as their input does.
-    pub(super) async fn wait_for_late_writes(&self, cluster: &ClusterHandle) {
+    /// Runs `close`, which ends the process. A server may save after its answer, or as soon as its input ends.
+    pub(super) async fn close_after_late_writes(
+        &self,
+        cluster: &ClusterHandle,
+        close: impl Future<Output = ()>,
+    ) {
         let changed_at = *self.last_changed_at.lock();
+        let mut ending = None;
         // Without a lease, another node may run the server.
         while cluster.holds_lease() && !self.single_process.ids().is_empty() {
             if changed_at.is_none_or(|at| at.elapsed() >= LATE_SAVE_WINDOW) {
-                // Only a process that still runs shows its writes. They may bind the server, and so stop its move.
+                // Only a process that still runs shows its open files. They may bind the server, and so stop its move.
                 let _ = self.check_writes().await;
-                return;
+                let baseline = changed_at.and_then(|_| self.disk_writes.lock().baseline());
+                if let Some(baseline) = baseline
+                    && self.processes.watches_writes()
+                {
+                    ending = EndingProcess::watch(baseline, &self.single_process).await;
+                }
+                break;
             }
             tokio::time::sleep(LEASE_CHECK_INTERVAL).await;
+        }
+        let Some(ending) = ending else {
+            return close.await;
+        };
+        // A move waits for the report.
+        let _running = self.processes.running.started(None);
+        close.await;
+        if let Some(cause) = ending.cause_of_writes(&self.single_process).await
+            && let Err(reason) = self.report(cause).await
+        {
+            tracing::warn!(server = %self.processes.unit, reason, "cannot record that a process has written at its end");
         }
     }
 
     /// Reports the process's writes to a disk, unless they are no state. Returns why that has failed.
     pub async fn check_writes(&self) -> Result<(), String> {
         let _turn = self.checking_writes.lock().await;
-        if !self.processes.watches_writes() {
-            return Ok(());
-        }
-        let Some(baseline) = self.disk_writes.lock().check(&self.single_process) else {
+        let watched = self.processes.watched_writes();
+        let written_since = match watched {
+            WatchedWrites::None => None,
+            WatchedWrites::CommonFiles => self.disk_writes.lock().take(&self.single_process),
+            WatchedWrites::All => self.disk_writes.lock().check(&self.single_process),
+        };
+        let Some(baseline) = written_since else {
             return Ok(());
         };
+        let cause = match baseline.common_cause(&self.single_process).await {
+            Some(cause) => cause,
+            None if watched == WatchedWrites::All => {
+                baseline.clone().cause_of_writes(&self.single_process).await
+            }
+            None => return Ok(()),
+        };
+        // The next check then finds them again.
+        self.report(cause)
+            .await
+            .inspect_err(|_| self.disk_writes.lock().explained(baseline))
+    }
+
+    async fn report(&self, cause: WriteCause) -> Result<(), String> {
         // Only this log names the file, because the name may be a caller's private data.
-        let (evidence, written) = match baseline.cause_of_writes(&self.single_process).await {
+        let (evidence, written) = match cause {
             WriteCause::NoState(until) => {
                 self.disk_writes.lock().explained(until);
                 return Ok(());
+            }
+            WriteCause::CommonFile(path) => {
+                let written = format!("to {}", path.display());
+                (WriteEvidence::CommonFile(path), written)
             }
             WriteCause::File(path) => (WriteEvidence::Seen, format!("to {}", path.display())),
             WriteCause::Unknown => (
@@ -196,12 +239,20 @@ impl ProcessFiles {
                 "more than its home folder shows".to_owned(),
             ),
         };
-        self.log.note(&format!(
-            "the process has written {written} during or after a call; other nodes do not have such files"
-        ));
+        if self.processes.watched_writes() == WatchedWrites::All {
+            self.log.note(&format!(
+                "the process has written {written} during or after a call; other nodes do not have such files"
+            ));
+        }
         match self.processes.home_manager()? {
             Some(homes) => homes.has_written(&self.processes.unit, evidence).await,
             None => Ok(()),
         }
+    }
+
+    /// Whether a process of the server keeps a file where those of all its people read it.
+    pub(super) fn has_common_files(&self) -> bool {
+        let homes = self.processes.home_manager().ok().flatten();
+        homes.is_some_and(|homes| homes.has_common_files(&self.processes.unit.server))
     }
 }

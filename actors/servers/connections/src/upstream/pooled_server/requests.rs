@@ -275,6 +275,11 @@ impl PooledServer {
         if self.phase.is_moving() || (waits && self.is_leaving()) {
             return not_made(UpstreamError::Stopped(server.clone()));
         }
+        if (is_work(method) || method == method::RESOURCES_LIST)
+            && let Some(error) = self.refusal_for_common_files(outgoing.name.unwrap_or(method))
+        {
+            return not_made(error);
+        }
         let id = open.id;
         let (outcome, reply) = tokio::select! {
             biased;
@@ -386,9 +391,9 @@ impl PooledServer {
             let answered = refusals::with_refusals(self, &connection, &call, answered);
             if let Some(call) = at_process
                 && answered.is_ok()
-                && let Err(reason) = call.secure_writes().await
+                && let Some(error) = self.withheld(outgoing, call.secure_writes().await)
             {
-                return (CallOutcome::Nothing, Err(self.unsecured(outgoing, &reason)));
+                return (CallOutcome::Nothing, Err(error));
             }
             match answered {
                 // The server has not executed the call: its tool names other headers than in the last list.
@@ -423,14 +428,18 @@ impl PooledServer {
         }
     }
 
-    /// The error in the place of an answer whose writes a failover could lose.
-    fn unsecured(&self, outgoing: &OutgoingRequest<'_>, reason: &str) -> UpstreamError {
+    /// The error in the place of an answer whose writes a failover could lose, or other people could read.
+    fn withheld(&self, outgoing: &OutgoingRequest<'_>, secured: Result<(), String>) -> Option<UpstreamError> {
+        let what = outgoing.tool().unwrap_or(outgoing.method);
+        let Err(reason) = secured else {
+            return self.withheld_for_common_files(what);
+        };
         let reason = format!("it may have run, but the other nodes do not know of its changes ({reason})");
-        UpstreamError::OutcomeUnknown {
+        Some(UpstreamError::OutcomeUnknown {
             server: self.name.clone(),
-            tool: outgoing.tool().unwrap_or(outgoing.method).to_owned(),
+            tool: what.to_owned(),
             reason: Failure::described(reason).into(),
-        }
+        })
     }
 
     /// What a failure of the transport means for the circuit, and for the caller.

@@ -4,10 +4,12 @@
 //!
 //! # Layout
 //! - here: when the counters are read; `cause`: whether their rise is state; `bytecode`: the caches that Python has written;
-//!   `home`: the changes of a personal home
+//!   `home`: the changes of a personal home; `common`: those beside the program; `end`: the writes of a process that is stopped
 
 mod bytecode;
 mod cause;
+mod common;
+mod end;
 mod home;
 
 use std::fs::File;
@@ -19,6 +21,7 @@ use tokio::time::Instant;
 
 use super::process_tree::with_descendants;
 pub(in crate::upstream) use cause::WriteCause;
+pub(in crate::upstream) use end::EndingProcess;
 use home::FileSizes;
 use troupe_processes::single_process::SingleProcess;
 use troupe_runtime::blocking;
@@ -40,6 +43,15 @@ struct WriteCounters {
     passed_bytes: u64,
 }
 
+impl WriteCounters {
+    fn since(self, earlier: Self) -> Self {
+        Self {
+            disk_bytes: self.disk_bytes.wrapping_sub(earlier.disk_bytes),
+            passed_bytes: self.passed_bytes.wrapping_sub(earlier.passed_bytes),
+        }
+    }
+}
+
 /// The counters of a process and its descendants. They stay open, because each call reads them.
 #[derive(Debug, Default)]
 struct CounterFiles(Vec<File>);
@@ -53,6 +65,12 @@ impl CounterFiles {
     }
 
     fn read(&self, output: &SingleProcess) -> WriteCounters {
+        let mut counters = self.read_with_output();
+        counters.passed_bytes = counters.passed_bytes.wrapping_sub(output.output_bytes());
+        counters
+    }
+
+    fn read_with_output(&self) -> WriteCounters {
         let mut counters = WriteCounters::default();
         let mut buffer = [0; 256];
         for file in &self.0 {
@@ -67,7 +85,6 @@ impl CounterFiles {
                 }
             }
         }
-        counters.passed_bytes = counters.passed_bytes.wrapping_sub(output.output_bytes());
         counters
     }
 }
@@ -190,6 +207,17 @@ impl DiskWrites {
             *before = now;
         }
         None
+    }
+
+    /// As [`check`](Self::check), but the next check begins now.
+    pub fn take(&mut self, output: &SingleProcess) -> Option<WriteBaseline> {
+        let before = self.check(output)?;
+        self.baseline = Some(self.read(before.process, output));
+        Some(before)
+    }
+
+    pub fn baseline(&self) -> Option<WriteBaseline> {
+        self.baseline.clone()
     }
 
     /// Only writes after this moment count from now on.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use troupe_outbound::UpstreamError;
 use troupe_processes::server_files::ServerFiles;
-use troupe_protocol::cluster::PlacementUnit;
+use troupe_protocol::cluster::{Placement, PlacementUnit};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::mcp::method;
 use troupe_protocol::server::ServerName;
@@ -141,6 +141,17 @@ impl LocalServers<'_> {
             return None;
         }
         address_of(name, &ConnectionIdentity::Everybody).owner(&pool.cluster.membership())
+    }
+
+    /// Whether the node of a server's first process is away, and that of some of its people is not.
+    pub fn is_partly_away(self, name: &ServerName) -> bool {
+        let membership = self.connection_pool.cluster.membership();
+        let is_up = |placement: &Placement| placement.nodes.iter().any(|node| membership.is_alive(*node));
+        let mut placements = membership.placements_of(name.as_str());
+        let is_first_away = placements
+            .next()
+            .is_some_and(|(share, first)| share.is_none() && !is_up(first));
+        is_first_away && placements.any(|(_, share)| is_up(share))
     }
 
     /// The processes of a unit on this node.

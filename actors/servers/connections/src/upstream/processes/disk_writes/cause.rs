@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use super::common::CommonFolders;
 use super::home::HomeFile;
 use super::{CounterFiles, WriteBaseline, WriteCounters, bytecode, home};
 use crate::upstream::processes::process_tree::with_descendants;
@@ -23,6 +24,8 @@ const APPENDED_FILES_MAX: usize = 6;
 pub(in crate::upstream) enum WriteCause {
     /// Caches of an interpreter, access times, or files in a personal home, up to this moment.
     NoState(WriteBaseline),
+    /// It has changed this file, which the processes of all the server's people can read.
+    CommonFile(PathBuf),
     /// It has changed this file.
     File(PathBuf),
     /// It has changed a file outside its home.
@@ -37,7 +40,7 @@ impl WriteBaseline {
         let Some(home) = output.personal_home.lock().clone() else {
             return self;
         };
-        let measuring = blocking(move || home::sizes_of(&home::files_in(&home, usize::MAX)));
+        let measuring = blocking(move || home::sizes_of(&home::files_of(&home)));
         self.home_sizes = measuring.await.ok().map(Arc::new);
         self
     }
@@ -62,53 +65,60 @@ impl WriteBaseline {
         cause
     }
 
+    /// The cause of the writes since this moment, if that is a common file.
+    pub async fn common_cause(&self, output: &Arc<SingleProcess>) -> Option<WriteCause> {
+        let baseline = self.clone();
+        let output = Arc::clone(output);
+        let finding = blocking(move || {
+            CommonFolders::of(&with_descendants(baseline.process), &output).changed_file(baseline.quiet_until)
+        });
+        finding.await.ok()?.map(WriteCause::CommonFile)
+    }
+
     /// Blocks.
-    fn look(mut self, output: &SingleProcess) -> (WriteCounters, WriteCause) {
+    fn look(self, output: &SingleProcess) -> (WriteCounters, WriteCause) {
         let tree = with_descendants(self.process);
         let counters = CounterFiles::of(&tree).read(output);
+        (counters, self.explain(counters, &tree, output))
+    }
+
+    /// Why the counters of these processes have risen to these values. Blocks.
+    pub(super) fn explain(
+        mut self,
+        counters: WriteCounters,
+        tree: &[u32],
+        output: &SingleProcess,
+    ) -> WriteCause {
         let home = output.personal_home.lock().clone();
         let is_in_home = |file: &PathBuf| home.as_ref().is_some_and(|home| file.starts_with(home));
         let mut open = tree
             .iter()
             .flat_map(|process| changed_open_files(*process, self.quiet_until));
         if let Some(file) = open.find(|file| !is_in_home(file)) {
-            return (counters, WriteCause::File(file));
+            return WriteCause::File(file);
         }
-        let written = WriteCounters {
-            disk_bytes: counters.disk_bytes.wrapping_sub(self.counters.disk_bytes),
-            passed_bytes: counters.passed_bytes.wrapping_sub(self.counters.passed_bytes),
-        };
+        let written = counters.since(self.counters);
         self.counters = counters;
         if written.passed_bytes == 0 {
-            return (counters, WriteCause::NoState(self));
+            return WriteCause::NoState(self);
         }
-        let caches = bytecode::written_after(&tree, self.files_after);
+        let caches = bytecode::written_after(tree, self.files_after);
         let sizes: Vec<u64> = caches.iter().map(|cache| cache.bytes).collect();
         if let Some(newest) = caches.first()
             && are_only_caches(written, &sizes)
         {
             self.files_after = newest.written_at;
-            return (counters, WriteCause::NoState(self));
+            return WriteCause::NoState(self);
         }
-        let cause = match home {
-            Some(home) => self.cause_beside_home(&home, &tree, written, &sizes),
+        match home {
+            Some(home) => self.cause_beside_home(&home, written, &sizes),
             None => WriteCause::Unknown,
-        };
-        (counters, cause)
+        }
     }
 
     /// Blocks.
-    fn cause_beside_home(
-        mut self,
-        home: &Path,
-        tree: &[u32],
-        written: WriteCounters,
-        caches: &[u64],
-    ) -> WriteCause {
-        if let Some(file) = home::changed_beside_programs(tree, home, self.quiet_until) {
-            return WriteCause::File(file);
-        }
-        let files = home::files_in(home, usize::MAX);
+    fn cause_beside_home(mut self, home: &Path, written: WriteCounters, caches: &[u64]) -> WriteCause {
+        let files = home::files_of(home);
         let former_bytes = |file: &HomeFile| self.home_sizes.as_ref()?.get(&file.path).copied();
         let is_changed = |file: &&HomeFile| {
             file.written_at > self.files_after || former_bytes(file).is_some_and(|bytes| bytes != file.bytes)

@@ -1,5 +1,7 @@
 //! Starts a command for its caller: in the sandbox or confined, and with the person's own home and places for data.
 
+use std::sync::Arc;
+
 use troupe_processes::CommandLine;
 use troupe_processes::confined::{self, SecretProtection};
 use troupe_processes::process::{Pipes, ProcessTree, SpawnError};
@@ -54,12 +56,11 @@ pub(super) async fn spawn(
         surroundings.confinement = Some(confinement);
         return Ok((tree, pipes, surroundings));
     }
-    dependencies
-        .startup
-        .single_process
-        .personal_home
-        .lock()
-        .clone_from(&personal_home);
+    let process = Arc::clone(&dependencies.startup.single_process);
+    process.personal_home.lock().clone_from(&personal_home);
+    if let Some(files) = files {
+        *process.own_folders.lock() = confined::own_folders(&line, files);
+    }
     let server = dependencies.calls.server();
     let starting = confined::start(
         server,
@@ -68,7 +69,8 @@ pub(super) async fn spawn(
         personal_home.as_deref(),
         files,
     );
-    let (tree, pipes, protection) = Box::pin(starting).await?;
+    let (mut tree, pipes, protection) = Box::pin(starting).await?;
+    tree.show_end_to(move |id| process.take_last_look(id));
     surroundings.protection = protection;
     Ok((tree, pipes, surroundings))
 }
