@@ -22,8 +22,8 @@ use crate::server::StatusCounts;
 
 pub use crate::remedy::{Remedy, RemedyAction};
 pub use conversation::{
-    ApprovalDecision, AskRequest, ConversationPatch, FormReply, NewConversation, OwnInstructions,
-    SayAccepted, SayRequest,
+    AllowedTool, ApprovalDecision, AskRequest, ConversationPatch, FormReply, NewConversation,
+    OwnInstructions, SayAccepted, SayRequest,
 };
 pub use settings::{SharedSetting, SharedSettings, UpgradeStep};
 pub use warning::{Severity, Warning, WarningScope};

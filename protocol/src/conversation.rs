@@ -317,6 +317,8 @@ pub struct ProposedCall {
     /// Whether an access rule requires an approval of each call, so that `allowed_tools` does not apply.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_asked_each_time: bool,
+    /// Digest of the tool's definition; present if the user can allow this tool for good, with `PUT /api/v1/allowed-tools`.
+    pub tool_digest: Option<String>,
     /// Earlier read of the conversation because of which a rule asks. The arguments may contain its data.
     pub after: Option<EarlierRead>,
     /// Whether the call requires approval because its arguments have a URL that the user did not type.
@@ -355,7 +357,7 @@ pub struct ApprovalRequest {
 
 /// A tool as a form to fill in and run. Troupe offers several forms when it is not sure which tool is meant, and one when
 /// a required argument is missing. In a turn with the status `nothing_fits`, the forms are guesses: the closest tools, and then
-/// search tools with the question as their query. A guessed tool that may change something has no values.
+/// search tools with the question as their query. A guessed tool that may change something has no other values.
 ///
 /// A client shows `title` as the heading, and one field for each property of `input_schema`, with the value from `arguments`
 /// where there is one. To run the tool, it sends a message with the text `SERVER/TOOL {"argument": "value"}` to the same

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
+import { fileURLToPath } from "node:url";
 import { assertAccessibleInBothThemes, assertNoComplaints, launch, loggedIn, screenshot } from "./support/browser.js";
 import { MODEL_KEY, ScriptedModel, calling } from "./support/model.js";
 import { TroupeNode, assertEventually, servers } from "./support/node.js";
@@ -14,6 +15,7 @@ const JOBS = {
   "Write to Bob and Eve": [mail("bob@example.com"), mail("eve@example.com")],
   "Write to Kim": [mail("kim@example.com")],
   "Write to Lou": [mail("lou@example.com")],
+  "Who runs the desk": [["desk__own", { target: "user" }]],
   "Draw and export": [["studio__draw_chart", {}], ["studio__export_archive", {}]],
   "Show the sales": [["studio__list_sales", {}]],
   "Find me a room": [["studio__find_room", {}]],
@@ -119,6 +121,26 @@ test("a call is left out, and a tool is allowed for the chat until it is revoked
   assert.doesNotMatch(await asked.textContent(), /May I call/);
   assert.deepEqual(await Promise.all(["bob", "eve", "kim", "lou"].map(mailsTo)), [1, 0, 1, 1]);
   assertNoComplaints(page, "an allowed tool");
+});
+
+test("a tool without annotations is allowed for good until it is revoked", async () => {
+  await node.addServer("desk", ["python3", fileURLToPath(new URL("../servers/reaching.py", import.meta.url))]);
+  const page = await loggedIn(browser, node);
+  const first = await send(page, "Who runs the desk");
+  await approval(page).getByText("Troupe does not know whether desk/own can change something.").waitFor();
+  await approval(page).getByRole("button", { name: "Allow for good" }).click();
+  await first.getByText("That is all.").waitFor();
+
+  const other = await loggedIn(browser, node);
+  await (await send(other, "Who runs the desk")).getByText("That is all.").waitFor();
+  await other.getByRole("button", { name: "Allowed tools" }).click();
+  await assertAccessibleInBothThemes(other, "the allowed tools", "jobs-allowed");
+  await other.getByRole("button", { name: "Revoke desk/own" }).click();
+  await other.getByText("You have allowed no tool for good.").waitFor();
+  await other.keyboard.press("Escape");
+  await send(other, "Who runs the desk");
+  await approval(other).waitFor();
+  assertNoComplaints(other, "a tool that is allowed for good");
 });
 
 test("a chart from a tool is seen, and a file is downloaded", async () => {

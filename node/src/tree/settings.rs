@@ -218,6 +218,7 @@ pub fn conversations(config: &Config, access: PolicyHandle) -> ConversationSetti
         approval: ApprovalPolicy {
             via: None,
             allowed_tools: Vec::new(),
+            allowed_for_good: Vec::new(),
             changing: settings.approval,
             rules: settings.approval_rules.clone(),
             confirms_urls: settings.confirm_urls != AutoSwitch::Off,

@@ -105,6 +105,18 @@ pub struct OwnInstructions {
     pub text: String,
 }
 
+/// A tool without annotations that a user's conversations call without an approval, as long as its definition stays the same.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct AllowedTool {
+    /// The server.
+    pub server: ServerName,
+    /// The tool.
+    pub tool: String,
+    /// `tool_digest` of a proposed call.
+    pub tool_digest: String,
+}
+
 /// Confirmation that a message was accepted. The answer arrives in the conversation.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct SayAccepted {

@@ -15,6 +15,9 @@ pub const AWAKE_MAX: usize = 2_048;
 /// Tools that a person may allow for one conversation.
 pub(super) const ALLOWED_TOOLS_MAX: usize = 200;
 
+/// Tools that a person may allow for all conversations.
+pub(super) const ALLOWED_FOR_GOOD_MAX: usize = 1_000;
+
 /// Why a conversation could not do what was asked.
 #[derive(Debug, thiserror::Error)]
 pub enum ConversationError {
@@ -39,6 +42,14 @@ pub enum ConversationError {
     RejectedWithoutNumber,
     #[error("`allowed_tools` must be at most {ALLOWED_TOOLS_MAX} names of the form SERVER/TOOL")]
     InvalidAllowedTools,
+    #[error("you have allowed {ALLOWED_FOR_GOOD_MAX} tools for good, which is the limit; revoke one first")]
+    TooManyAllowed,
+    #[error("you have not allowed this tool for good; see `troupe tool allowed`")]
+    NotAllowed,
+    #[error(
+        "a tool can be allowed for good only after all nodes are upgraded; until then, allow it in this chat"
+    )]
+    NoAllowingYet,
     #[error("`client.time_zone` must be an IANA name such as Europe/Berlin, not {0:?}")]
     UnknownTimeZone(String),
     #[error("conversation {0} has {TURNS_MAX} turns, which is the limit; start a new conversation")]
@@ -115,9 +126,12 @@ impl Coded for ConversationError {
             | Self::UnknownRejectedCall { .. }
             | Self::RejectedWithoutNumber
             | Self::InvalidAllowedTools
+            | Self::TooManyAllowed
             | Self::InvalidFormContent(_)
             | Self::UnknownTimeZone(_) => Code::InvalidField,
             Self::VirtualServerNotFound(_) => Code::VirtualServerNotFound,
+            Self::NotAllowed => Code::NotFound,
+            Self::NoAllowingYet => Code::WireVersionUnsupported,
             Self::TooManySaved { .. } => Code::TooManyConversations,
             Self::TooManyAtWork => Code::TooManyRequests,
             Self::Store(error) => error.code(),

@@ -1,4 +1,4 @@
-//! What follows a request that was not understood: forms of the best tools that only read, and then of the person's search tools.
+//! What follows a request that was not understood: forms of the best tools that may only read, and then of the person's search tools.
 //! Nothing is called. Pure.
 //!
 //! Guesses are ordinary offers behind a route that offers the nearest tools, so every client and node that knows forms can show and
@@ -10,14 +10,14 @@ use serde_json::Value;
 use troupe_protocol::conversation::{ToolOffer, Turn, TurnStatus};
 use troupe_protocol::routing::{Decision, Route};
 use troupe_protocol::text::{escape_markdown, shortened};
-use troupe_tools::effect::may_change_something;
+use troupe_tools::effect::{destroys, may_change_something};
 use troupe_tools::{Arguments, SERVER_NAME, ToolDocument, form, schema};
 use troupe_words::analysis;
 
 use crate::responder::{Toolbox, TurnEnding};
 use crate::selection::{OFFER_CONFIDENCE_MIN, RankedTool};
 
-const READING_TOOLS_MAX: usize = 3;
+const GUESSES_MAX: usize = 3;
 const SEARCH_TOOLS_MAX: usize = 3;
 /// Tools among which search tools are looked for, beside the ranked ones.
 const SCANNED_TOOLS_MAX: usize = 5_000;
@@ -48,7 +48,12 @@ pub struct GuessRequest<'a> {
 
 /// Whether the ranking for guesses leaves this tool out.
 pub fn is_left_out(tool: &ToolDocument) -> bool {
-    may_change_something(tool) || (is_built_in(tool) && UNRANKED_BUILT_IN_TOOLS.contains(&tool.name.as_str()))
+    is_known_change(tool) || (is_built_in(tool) && UNRANKED_BUILT_IN_TOOLS.contains(&tool.name.as_str()))
+}
+
+/// A tool without annotations is offered, because its form says that it may change something.
+fn is_known_change(tool: &ToolDocument) -> bool {
+    tool.hints.says_it_changes || destroys(tool)
 }
 
 /// Adds guesses behind the offers that a decline has already, and names all of them in its text.
@@ -57,8 +62,9 @@ pub fn add_guesses(ending: &mut TurnEnding, request: &GuessRequest<'_>) {
     for offer in offers.iter_mut() {
         request.fill_missing_query(offer);
     }
+    let changes = offers.iter().filter(|offer| offer.may_change).count();
     for ranked in request.ranked {
-        if offers.iter().filter(|offer| !offer.may_change).count() >= READING_TOOLS_MAX {
+        if offers.len() - changes >= GUESSES_MAX {
             break;
         }
         // Every node has the built-in tools, so they would follow every question for which few servers are near.
@@ -150,21 +156,22 @@ pub fn ask_which(question: &str, offers: Vec<ToolOffer>, route: Option<Route>) -
 
 impl GuessRequest<'_> {
     fn may_guess(&self, tool: &ToolDocument) -> bool {
-        !may_change_something(tool) && !tool.hints.is_hidden_from_models && !self.tools.is_denied(tool)
+        !is_known_change(tool) && !tool.hints.is_hidden_from_models && !self.tools.is_denied(tool)
     }
 
-    /// The form of a tool: that of a search has the question, any other the values in the question.
+    /// The form of a tool: that of a search has the question, and one that only reads the values in the question.
     fn offer(&self, tool: &ToolDocument, confidence: f32) -> ToolOffer {
         let arguments = match (self.query_argument)(tool) {
             Some(name) => self.with_question(tool, name, Arguments::new()),
+            None if may_change_something(tool) => Arguments::new(),
             None => (self.known_arguments)(tool),
         };
         form::of(tool, &arguments, confidence)
     }
 
     fn fill_missing_query(&self, offer: &mut ToolOffer) {
-        if !offer.may_change
-            && let Some(tool) = self.tools.tool(&offer.server, &offer.tool)
+        if let Some(tool) = self.tools.tool(&offer.server, &offer.tool)
+            && !is_known_change(&tool)
             && let Some(name) = (self.query_argument)(&tool)
             && offer.missing.contains(&name)
         {

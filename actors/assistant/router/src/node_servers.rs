@@ -144,6 +144,10 @@ impl ToolSource for NodeServers {
         })
     }
 
+    fn read_only_tools(&self, server: &ServerName) -> Vec<String> {
+        self.registry.read_only_tools(server)
+    }
+
     fn has_personal_accounts(&self, server: &ServerName) -> bool {
         self.upstreams.has_personal_accounts(server)
     }

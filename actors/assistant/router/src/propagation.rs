@@ -78,7 +78,8 @@ pub(crate) async fn read_tools_digest(
 ) -> Result<ToolsDigest, ServiceError> {
     let tools = source.tools(server, deadline).await;
     let tools = tools.map_err(|reason| ServiceError::new(Code::UpstreamUnreachable, reason))?;
-    Ok(digest_tools(document(server, "", &tools).tools.iter()))
+    let document = document(server, "", &tools).with_read_only(&source.read_only_tools(server));
+    Ok(digest_tools(document.tools.iter()))
 }
 
 /// Ignores the order of the tools, which some servers change with each list.

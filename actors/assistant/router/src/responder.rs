@@ -252,6 +252,7 @@ pub struct PlannedCall {
     /// Set by the loop.
     pub approval: Approval,
     pub is_asked_each_time: bool,
+    pub tool_digest: Option<String>,
     pub after: Option<EarlierRead>,
     pub has_untyped_url: bool,
     pub replaces: Option<ReplacedText>,
@@ -271,6 +272,7 @@ impl PlannedCall {
             may_change: !is_script && may_change_something(tool),
             approval: Approval::Ask,
             is_asked_each_time: false,
+            tool_digest: None,
             after: None,
             has_untyped_url: false,
             replaces: None,
@@ -291,6 +293,7 @@ impl PlannedCall {
             may_change: self.may_change,
             replaces: self.replaces.clone(),
             is_asked_each_time: self.is_asked_each_time,
+            tool_digest: self.tool_digest.clone(),
             after: self.after.clone(),
             has_untyped_url: self.has_untyped_url,
             inserted: self.inserted.clone(),

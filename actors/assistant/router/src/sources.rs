@@ -73,6 +73,11 @@ pub trait ToolSource: Send + Sync + 'static {
         Box::pin(std::future::ready(Ok(None)))
     }
 
+    /// The names of the tools that the server's recipe knows to be read-only.
+    fn read_only_tools(&self, _server: &ServerName) -> Vec<String> {
+        Vec::new()
+    }
+
     /// Limits the tools that are indexed.
     fn capacity(&self) -> Capacity {
         Capacity::DEFAULT

@@ -155,11 +155,12 @@ impl RouterState {
         read.into_iter().collect()
     }
 
-    /// A server's tools were read, or not.
+    /// A server's tools were read, or not. Its recipe names those in `read_only`.
     pub fn tools_read(
         &mut self,
         server: &ServerName,
         outcome: Result<&[ToolDescriptor], String>,
+        read_only: &[String],
     ) -> Vec<RouterEffect> {
         let Some(followed) = self.servers.get_mut(server) else {
             return Vec::new();
@@ -181,7 +182,7 @@ impl RouterState {
         followed.last_error = None;
         followed.was_read = true;
         let must_read_again = std::mem::take(&mut followed.changed_meanwhile);
-        let document = document(server, &followed.description, tools);
+        let document = document(server, &followed.description, tools).with_read_only(read_only);
         let tools = document.tools.clone();
         let mut effects = Vec::new();
         match self.catalog.upsert(document) {

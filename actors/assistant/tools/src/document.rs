@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use serde_json::value::{RawValue, to_raw_value};
+use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use troupe_protocol::access::ToolAnnotations;
 
@@ -74,6 +74,7 @@ impl From<Value> for InputSchema {
 /// A tool's annotations, as far as they matter here. Absent means unknown, which is treated as the worse case.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct ToolHints {
+    /// By its annotation, or by its server's recipe.
     pub read_only: bool,
     /// Calling it twice does no more than calling it once.
     pub idempotent: bool,
@@ -118,6 +119,17 @@ impl ContentHash {
 }
 
 impl ServerDocument {
+    /// Marks the tools that a recipe knows to be read-only, unless they say otherwise.
+    #[must_use]
+    pub fn with_read_only(mut self, names: &[String]) -> Self {
+        for tool in &mut self.tools {
+            if names.contains(&tool.name) && !tool.hints.says_it_changes {
+                Arc::make_mut(tool).hints.read_only = true;
+            }
+        }
+        self
+    }
+
     /// The text whose vector stands for the server as a whole.
     pub fn text_to_embed(&self) -> String {
         let first_tool = self
@@ -139,6 +151,18 @@ impl ServerDocument {
 }
 
 impl ToolDocument {
+    /// Changes with all that the tool says of itself.
+    pub fn digest(&self) -> ContentHash {
+        let said = json!([
+            self.name,
+            self.title,
+            self.description,
+            self.input_schema,
+            self.hints.annotations
+        ]);
+        ContentHash::of(&said.to_string())
+    }
+
     /// The text whose vector stands for the tool.
     pub fn text_to_embed(&self) -> String {
         format!(

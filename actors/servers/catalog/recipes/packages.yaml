@@ -218,6 +218,11 @@
       permissions:
         allow_hosts: [redis.io]
       inputs: { url: host }
+    troupe.registry/recipe-details:
+      read_only_tools: [
+        client_list, dbsize, get, get_index_info, get_indexed_keys_number, get_indexes, get_vector_from_hash, hexists, hget, hgetall,
+        hybrid_search, info, json_get, llen, lrange, scan_all_keys, scan_keys, smembers, type, vector_search_hash, xrange, zrange
+        ]
     troupe.registry/advertised-tools: [
       { name: client_list }, { name: create_vector_index_hash }, { name: dbsize }, { name: delete }, { name: expire },
       { name: get }, { name: get_index_info }, { name: get_indexed_keys_number }, { name: get_indexes },
@@ -257,6 +262,7 @@
       keeps_files: true
       inputs: { db-path: write_folder }
     troupe.registry/recipe-details:
+      read_only_tools: [describe_table, list_tables, read_query]
       data_inputs: [{ name: db-path, file: data.db }]
     troupe.registry/advertised-tools: [
       { name: append_insight }, { name: create_table }, { name: describe_table }, { name: list_tables },
@@ -285,6 +291,8 @@
       category: Development
       is_tested: true
       inputs: { repository: write }
+    troupe.registry/recipe-details:
+      read_only_tools: [git_branch, git_diff_staged, git_diff_unstaged, git_log, git_show, git_status]
     troupe.registry/advertised-tools: [
       { name: git_add }, { name: git_branch }, { name: git_checkout }, { name: git_commit }, { name: git_create_branch },
       { name: git_diff }, { name: git_diff_staged }, { name: git_diff_unstaged }, { name: git_log }, { name: git_reset },
@@ -363,6 +371,8 @@
       permissions:
         allow_hosts: [api.figma.com, s3-alpha-sig.figma.com, figma-alpha-api.s3.us-west-2.amazonaws.com]
       inputs: { IMAGE_DIR: write }
+    troupe.registry/recipe-details:
+      read_only_tools: [get_figma_data]
     troupe.registry/advertised-tools: [{ name: download_figma_images }, { name: get_figma_data }]
 
 - name: io.github.modelcontextprotocol/everything
@@ -380,6 +390,11 @@
     troupe.registry/recipe:
       category: Development
       is_tested: true
+    troupe.registry/recipe-details:
+      read_only_tools: [
+        echo, get-annotated-message, get-resource-links, get-resource-reference, get-roots-list, get-structured-content, get-sum,
+        get-tiny-image
+        ]
     troupe.registry/advertised-tools: [
       { name: echo }, { name: get-annotated-message }, { name: get-env }, { name: get-resource-links },
       { name: get-resource-reference }, { name: get-roots-list }, { name: get-structured-content }, { name: get-sum },
@@ -405,6 +420,8 @@
       is_tested: true
       permissions:
         allow_hosts: [docs.aws.amazon.com, proxy.search.docs.aws.com, api.contentrecs.docs.aws.com]
+    troupe.registry/recipe-details:
+      read_only_tools: [read_documentation, read_sections, recommend, search_documentation, search_table]
     troupe.registry/advertised-tools: [
       { name: read_documentation }, { name: read_sections }, { name: recommend }, { name: search_documentation },
       { name: search_table }
@@ -432,6 +449,8 @@
       is_tested: true
       permissions:
         allow_hosts: [context7.com]
+    troupe.registry/recipe-details:
+      read_only_tools: [query-docs, resolve-library-id]
     troupe.registry/advertised-tools: [{ name: query-docs }, { name: resolve-library-id }]
 
 - name: io.github.modelcontextprotocol/filesystem
@@ -456,6 +475,11 @@
       category: Files
       is_tested: true
       inputs: { folder: write }
+    troupe.registry/recipe-details:
+      read_only_tools: [
+        directory_tree, get_file_info, list_allowed_directories, list_directory, list_directory_with_sizes, read_file, read_media_file,
+        read_multiple_files, read_text_file, search_files
+        ]
     troupe.registry/advertised-tools: [
       { name: create_directory }, { name: directory_tree }, { name: edit_file }, { name: get_file_info },
       { name: list_allowed_directories }, { name: list_directory }, { name: list_directory_with_sizes },
@@ -525,6 +549,8 @@
       permissions:
         allow_hosts: ["*"]
       inputs: { DOCUMENTS_FOLDER: read }
+    troupe.registry/recipe-details:
+      read_only_tools: [convert_to_markdown]
     troupe.registry/advertised-tools: [{ name: convert_to_markdown }]
 
 - name: io.github.modelcontextprotocol/memory
@@ -549,6 +575,7 @@
       keeps_files: true
       inputs: { MEMORY_FILE_PATH: write_folder }
     troupe.registry/recipe-details:
+      read_only_tools: [open_nodes, read_graph, search_nodes]
       program: mcp-server-memory
       data_inputs: [{ name: MEMORY_FILE_PATH, file: memory.jsonl }]
     troupe.registry/advertised-tools: [
@@ -744,7 +771,7 @@
     troupe.registry/recipe:
       category: Utilities
       is_tested: true
-    troupe.registry/recipe-details: { is_stateless: true }
+    troupe.registry/recipe-details: { read_only_tools: [convert_time, get_current_time], is_stateless: true }
     troupe.registry/advertised-tools: [{ name: convert_time }, { name: get_current_time }]
 
 - name: io.github.modelcontextprotocol/fetch
@@ -769,7 +796,7 @@
       is_tested: true
       permissions:
         allow_hosts: ["*"]
-    troupe.registry/recipe-details: { is_stateless: true }
+    troupe.registry/recipe-details: { read_only_tools: [fetch], is_stateless: true }
     troupe.registry/advertised-tools: [{ name: fetch }]
 
 # Later versions need Node.js 22.
@@ -831,6 +858,8 @@
       is_tested: true
       permissions:
         allow_hosts: [api.tavily.com]
+    troupe.registry/recipe-details:
+      read_only_tools: [tavily_extract, tavily_search]
     troupe.registry/advertised-tools: [
       { name: tavily_crawl }, { name: tavily_extract }, { name: tavily_map }, { name: tavily_research },
       { name: tavily_search }

@@ -181,6 +181,14 @@ async fn converse(
             approval::allow(client, &answer).await?;
             reply = "yes".to_owned();
         }
+        if reply.eq_ignore_ascii_case(approval::FOR_GOOD) {
+            for tool in approval::allowable_for_good(&answer) {
+                client.put(&["allowed-tools"], &tool).await?;
+                let name = quoted(&format!("{}/{}", tool.server, tool.tool));
+                output.note(&format!("To take that back: troupe tool allowed --revoke {name}"));
+                reply = "yes".to_owned();
+            }
+        }
         let body = json!({ "text": reply, "conversation_id": answer["conversation_id"] });
         answer = sending::send(client, &body, output).await?;
         files.extend(files_of(&answer));
@@ -232,6 +240,9 @@ fn reply(answer: &Value, approves: bool, output: Output) -> Result<Option<String
     output.note(answer["answer"].as_str().unwrap_or_default());
     if !approval::allowable(answer).is_empty() {
         output.note("To allow these tools for the rest of this conversation, reply always.");
+    }
+    if !approval::allowable_for_good(answer).is_empty() {
+        output.note("To allow those without annotations in all your conversations, reply for good.");
     }
     let line = line("> ")?;
     if let Some(offer) = forms::selected(&line, &offers(answer)) {

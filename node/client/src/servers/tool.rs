@@ -20,6 +20,7 @@ use crate::{running_calls, tool_name, tool_result, unknown_names};
 /// Time after which `troupe tool call` says how to get the result of a long call later.
 const NOTE_AFTER: Duration = Duration::from_secs(3);
 
+mod allowed;
 mod arguments;
 
 const DESCRIPTION_CHARS_MAX: usize = 80;
@@ -64,6 +65,12 @@ pub enum ToolCommand {
         /// Reset the success rates of all servers.
         #[arg(long, conflicts_with = "server")]
         all: bool,
+    },
+    /// List the tools that you have allowed for good, so that your chats call them without asking.
+    Allowed {
+        /// Have your chats ask again before they call this tool.
+        #[arg(long, value_name = "SERVER/TOOL")]
+        revoke: Option<String>,
     },
     /// Call a tool and print its result.
     ///
@@ -140,6 +147,8 @@ pub async fn run(client: &Client, command: ToolCommand, output: Output) -> Resul
             let answer = client.delete_with(&["tools", "outcomes"], &query).await?;
             output.show(answer, |_: Value| "reset the success rates".to_owned())?;
         }
+        ToolCommand::Allowed { revoke: None } => allowed::list(client, output).await?,
+        ToolCommand::Allowed { revoke: Some(name) } => allowed::revoke(client, &name, output).await?,
         ToolCommand::Call { server, rest } => return call(client, &server, &rest, output).await,
     }
     Ok(ExitCode::SUCCESS)

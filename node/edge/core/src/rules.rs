@@ -246,6 +246,9 @@ pub const RULES: &[RouteRule] = &[
     scoped("POST", "/api/v1/conversations/{id}/form", USER),
     scoped("POST", "/api/v1/conversations/{id}/cancel", USER),
     scoped("POST", "/api/v1/conversations/{id}/interrupt", USER),
+    scoped("GET", "/api/v1/allowed-tools", USER),
+    scoped("PUT", "/api/v1/allowed-tools", USER),
+    scoped("DELETE", "/api/v1/allowed-tools", USER),
     scoped("GET", "/api/v1/instructions", USER),
     scoped("PUT", "/api/v1/instructions", USER),
     // limits and the record of calls

@@ -12,5 +12,6 @@ mod scripts;
 mod small_model;
 mod subjects;
 mod tokens;
+mod unannotated;
 mod voice;
 mod whole_values;

@@ -34,11 +34,12 @@ const CHATS: [[(&str, &str); 2]; 10] = [
     [("Calculate 37 * 23.", "851"), ("Which pickups are booked?", "77")],
 ];
 
-async fn start_model() -> (Child, String) {
+async fn start_model(options: &[&str]) -> (Child, String) {
     let address = free_address();
     let line = parts::granite_server(address.port()).unwrap();
     let server = Command::new(&line[0])
         .args(&line[1..])
+        .args(options)
         .stderr(Stdio::null())
         .kill_on_drop(true)
         .spawn()
@@ -103,8 +104,12 @@ fn is_right(results: &str, answer: &str, expected: &str) -> bool {
         .all(|text| text.replace(',', "").contains(expected))
 }
 
-async fn connect_model(node: &Node, model_url: &str, context_tokens: u32) {
-    let extra = json!({ "temperature": 0, "max_tokens": ANSWER_TOKENS_MAX });
+/// Without a temperature, the model gets the request that users get.
+async fn connect_model(node: &Node, model_url: &str, context_tokens: u32, temperature: Option<f64>) {
+    let mut extra = json!({ "max_tokens": ANSWER_TOKENS_MAX });
+    if let Some(temperature) = temperature {
+        extra["temperature"] = json!(temperature);
+    }
     let model = json!({ "url": model_url, "context_override": context_tokens, "extra": extra });
     node.api.put("/api/v1/language-model", &model).await.ok();
     eventually("the model is connected", ANSWER_TIMEOUT, async || {
@@ -225,13 +230,13 @@ async fn count_bare_right_answers(node: &Node, model_url: &str) -> usize {
 #[tokio::test]
 #[ignore = "needs a language model: make bench-model"]
 async fn through_troupe_it_answers_at_most_two_fewer_than_bare() {
-    let (_server, model_url) = start_model().await;
+    let (_server, model_url) = start_model(&[]).await;
     let node = start_node(NodeOptions::default()).await;
     let bare = count_bare_right_answers(&node, &model_url).await;
     report::figure("right answers of 20, bare", bare, "none");
     let mut through_troupe = Vec::new();
     for context_tokens in CONTEXTS_TOKENS {
-        connect_model(&node, &model_url, context_tokens).await;
+        connect_model(&node, &model_url, context_tokens, None).await;
         let right = count_right_answers(&node).await;
         report::figure(
             &format!("right answers of 20, context {context_tokens}"),
@@ -247,11 +252,11 @@ async fn through_troupe_it_answers_at_most_two_fewer_than_bare() {
 #[ignore = "needs a language model: make bench-model"]
 async fn through_the_last_release() {
     let released = std::env::var_os("TROUPE_RELEASED").expect("TROUPE_RELEASED names the released program");
-    let (_server, model_url) = start_model().await;
+    let (_server, model_url) = start_model(&[]).await;
     let node = start_node(NodeOptions::default().program(released.into())).await;
     let mut all_right = 0;
     for context_tokens in CONTEXTS_TOKENS {
-        connect_model(&node, &model_url, context_tokens).await;
+        connect_model(&node, &model_url, context_tokens, None).await;
         let right = count_right_answers(&node).await;
         report::figure(
             &format!("right answers of 20, context {context_tokens}, released"),
@@ -261,4 +266,41 @@ async fn through_the_last_release() {
         all_right += right;
     }
     assert!(all_right > 0, "the model answered from no tool");
+}
+
+#[tokio::test]
+#[ignore = "needs a language model: make bench-model"]
+async fn at_a_low_temperature_and_at_that_of_ollama() {
+    let (_server, model_url) = start_model(&[]).await;
+    let node = start_node(NodeOptions::default()).await;
+    let mut all_right = 0;
+    for temperature in [0.2, 1.0] {
+        connect_model(&node, &model_url, CONTEXTS_TOKENS[0], Some(temperature)).await;
+        let right = count_right_answers(&node).await;
+        report::figure(
+            &format!("right answers of 20, temperature {temperature}"),
+            right,
+            "none",
+        );
+        all_right += right;
+    }
+    assert!(all_right > 0, "the model answered from no tool");
+}
+
+#[tokio::test]
+#[ignore = "needs a language model: make bench-model"]
+async fn a_server_without_its_parser_still_calls_tools() {
+    let (_server, model_url) = start_model(&["--skip-chat-parsing"]).await;
+    let node = NodeOptions::default().start().await;
+    node.add_server("time", &parts::time().unwrap()).await;
+    connect_model(&node, &model_url, CONTEXTS_TOKENS[0], Some(0.0)).await;
+    let turn = Chat::open(&node.api)
+        .await
+        .say("Convert 09:00 from UTC to Asia/Kolkata.")
+        .await;
+    assert!(
+        turn["usage"].is_object() && !turn["answer"].to_string().contains("phrasebook"),
+        "{turn:#}"
+    );
+    assert_eq!(turn["calls"][0]["server"], "time", "{turn:#}");
 }

@@ -17,6 +17,7 @@ pub async fn make_changes(client: &mut Client) {
     change_responses(client).await;
     change_documents(client).await;
     change_instructions(client).await;
+    change_allowed_tools(client).await;
     change_language_models(client).await;
     change_screens(client).await;
 }
@@ -126,6 +127,21 @@ async fn change_instructions(client: &mut Client) {
     client.expect(get(path).has("Be brief.")).await;
     client.put(path, json!({ "text": "" })).await;
     client.expect(get(path).lacks("Be brief.")).await;
+}
+
+async fn change_allowed_tools(client: &mut Client) {
+    let path = "/api/v1/allowed-tools";
+    client
+        .put(
+            path,
+            json!({ "server": "shop", "tool": "find_order", "tool_digest": "0" }),
+        )
+        .await;
+    client.expect(get(path).has("find_order")).await;
+    client
+        .delete(&format!("{path}?server=shop&tool=find_order"))
+        .await;
+    client.expect(get(path).lacks("find_order")).await;
 }
 
 async fn change_language_models(client: &mut Client) {

@@ -3,7 +3,7 @@ import { count, plural, size } from "$lib/format";
 import { contentOf, isObject } from "$lib/mcp";
 import { type CallOutcome, outcomeOf } from "$lib/outcome";
 import { show } from "$lib/result/shape";
-import type { CallProgress, ProposedCall, ToolCall, Turn } from "$lib/types";
+import type { AllowedTool, CallProgress, ProposedCall, ToolCall, Turn } from "$lib/types";
 import { visibleText } from "$lib/visible-text";
 
 export type CallSummary = {
@@ -65,6 +65,14 @@ export function allowableTools(calls: ProposedCall[]): string[] {
   const nameOf = ({ server, tool }: ProposedCall) => `${server}/${tool}`;
   const excluded = new Set(calls.filter((call) => call.is_asked_each_time || call.may_repeat).map(nameOf));
   return [...new Set(calls.filter((call) => call.needs_approval).map(nameOf))].filter((name) => !excluded.has(name));
+}
+
+/** The tools among these that have no annotations, and so can be allowed for all conversations. */
+export function allowableForGood(calls: ProposedCall[]): AllowedTool[] {
+  return allowableTools(calls).flatMap((name) => {
+    const call = calls.find(({ server, tool }) => `${server}/${tool}` === name);
+    return call?.tool_digest ? [{ server: call.server, tool: call.tool, tool_digest: call.tool_digest }] : [];
+  });
 }
 
 function builtInArgument(call: ToolCall, tool: string, name: string): unknown {

@@ -3,9 +3,11 @@
   import ShieldQuestion from "@lucide/svelte/icons/shield-question-mark";
   import { SvelteSet } from "svelte/reactivity";
   import { readText } from "$lib/access/rules";
-  import { allowableTools } from "$lib/chat/calls";
+  import { allowForGood } from "$lib/chat/allowed.svelte";
+  import { allowableForGood, allowableTools } from "$lib/chat/calls";
   import { now } from "$lib/clock.svelte";
   import { count } from "$lib/format";
+  import { toasts } from "$lib/toasts.svelte";
   import type { ApprovalDecision, ApprovalRequest } from "$lib/types";
   import ArgumentList from "../approvals/ArgumentList.svelte";
 
@@ -18,12 +20,25 @@
   const chosen = $derived(request.calls.filter((_, index) => !rejected.has(index)));
   const expired = $derived(now() > Date.parse(request.expires_at));
   const allowable = $derived(expired ? [] : allowableTools(chosen));
+  const unannotated = $derived(expired ? [] : allowableForGood(chosen));
 
   async function decide(approved: boolean, allowed: string[] = [], for_this_answer?: true) {
     deciding = true;
     const decision = { turn_id: turnId, number: request.number, approved, rejected: approved ? [...rejected] : [], for_this_answer };
     // The card disappears when the turn continues.
     if (!(await ondecide(decision, allowed))) deciding = false;
+  }
+
+  async function approveForGood() {
+    deciding = true;
+    try {
+      await allowForGood(unannotated);
+    } catch (error) {
+      toasts.failed("Tool not allowed", error);
+      deciding = false;
+      return;
+    }
+    await decide(true);
   }
 </script>
 
@@ -61,7 +76,11 @@
     {#if allowable.length > 0}
       <button type="button" class="btn" disabled={deciding} aria-describedby="{id}-allow" onclick={() => decide(true, [], true)}>Allow for this answer</button>
       <button type="button" class="btn" disabled={deciding} aria-describedby="{id}-allow" onclick={() => decide(true, allowable)}>Allow in this chat</button>
+      {#if unannotated.length > 0}<button type="button" class="btn" disabled={deciding} aria-describedby="{id}-for-good" onclick={approveForGood}>Allow for good</button>{/if}
       <p id="{id}-allow" class="text-muted w-full text-xs break-words">“Allow in this chat” also approves all later calls of {allowable.join(", ")}, with any arguments. “Allow for this answer” does so until this answer ends.</p>
+      {#if unannotated.length > 0}
+        <p id="{id}-for-good" class="text-muted w-full text-xs break-words">Troupe does not know whether {unannotated.map(({ server, tool }) => `${server}/${tool}`).join(", ")} can change something. “Allow for good” approves such calls in all your chats.</p>
+      {/if}
     {/if}
   </div>
 </section>

@@ -17,6 +17,7 @@
   import { Listening } from "$lib/voice/listening.svelte";
   import { player } from "$lib/voice/player.svelte";
   import { voiceSettings } from "$lib/voice/settings.svelte";
+  import AllowedForGood from "./AllowedForGood.svelte";
   import AllowedTools from "./AllowedTools.svelte";
   import Composer from "./Composer.svelte";
   import ConversationList from "./ConversationList.svelte";
@@ -309,6 +310,7 @@
           <button type="button" class="btn btn-quiet btn-small shrink-0" onclick={() => (instructionsShown = true)}>
             <UserPen class="size-3.5" aria-hidden="true" /><span class="max-sm:sr-only">Instructions</span>
           </button>
+          <AllowedForGood />
         {/snippet}
       </Composer>
     {/key}

@@ -1,4 +1,5 @@
-//! Whether a call needs an approval: by the operator's settings, then by the tool's annotations. Pure.
+//! Whether a call needs an approval: by the operator's settings, by whether the tool is known to be read-only, and by what the person
+//! has allowed. Pure.
 //!
 //! Only a message from the person approves a call, never the output of a tool or a language model.
 
@@ -7,6 +8,7 @@ use std::sync::Arc;
 use serde_json::value::to_raw_value;
 use troupe_policy::{Action, PolicyHandle};
 use troupe_protocol::access::{EarlierRead, Principal, Via};
+use troupe_protocol::api::AllowedTool;
 use troupe_protocol::approval::{Approval, ApprovalRule};
 use troupe_protocol::error::Code;
 use troupe_protocol::time::Timestamp;
@@ -17,7 +19,7 @@ use troupe_tool_calls::CallFailure;
 use troupe_tools::Arguments;
 use troupe_tools::builtin::general::is_script;
 use troupe_tools::document::ToolDocument;
-use troupe_tools::effect::may_change_something;
+use troupe_tools::effect::{has_unknown_effect, may_change_something};
 
 /// Why a call is not started that was planned before an access rule required its approval.
 const ASKED_SINCE: &str =
@@ -38,6 +40,8 @@ pub struct ApprovalPolicy {
     pub via: Option<Arc<Via>>,
     /// The tools that the person has allowed for the conversation, as `SERVER/TOOL`.
     pub allowed_tools: Vec<String>,
+    /// The tools that the person has allowed for all conversations.
+    pub allowed_for_good: Vec<AllowedTool>,
 }
 
 impl ApprovalPolicy {
@@ -82,7 +86,7 @@ impl ApprovalPolicy {
         match self.set_for(tool) {
             Approval::Deny => Approval::Deny,
             _ if self.asks_each_time(tool) => Approval::Ask,
-            Approval::Ask if self.is_allowed(tool) => Approval::Auto,
+            Approval::Ask if self.is_allowed(tool) || self.is_allowed_for_good(tool) => Approval::Auto,
             approval => approval,
         }
     }
@@ -149,6 +153,22 @@ impl ApprovalPolicy {
             .contains(&format!("{}/{}", tool.server, tool.name))
     }
 
+    /// The digest with which the person can allow this tool for good. The operator's own choice for a tool or its server stays.
+    pub(crate) fn allowable_digest(&self, tool: &ToolDocument) -> Option<String> {
+        let has_rule = self
+            .rule(tool, Some(&tool.name))
+            .or(self.rule(tool, None))
+            .is_some();
+        (has_unknown_effect(tool) && !has_rule).then(|| hex::encode(tool.digest().0))
+    }
+
+    fn is_allowed_for_good(&self, tool: &ToolDocument) -> bool {
+        self.allowed_for_good.iter().any(|allowed| {
+            (allowed.server.as_str(), &allowed.tool) == (&*tool.server, &tool.name)
+                && self.allowable_digest(tool).as_ref() == Some(&allowed.tool_digest)
+        })
+    }
+
     /// The setting for a name at the tool's server, or for that whole server.
     fn rule(&self, tool: &ToolDocument, name: Option<&str>) -> Option<Approval> {
         let mut rules = self.rules.iter();
@@ -197,19 +217,9 @@ mod tests {
                 Approval::Ask,
             ),
             ("get_rid_of", json!({"readOnlyHint": false}), Approval::Ask),
-            ("get_current_time", json!({}), Approval::Auto),
-            ("listIssues", json!({}), Approval::Auto),
-            ("search_and_replace", json!({}), Approval::Ask),
-            ("jira_get_order", json!({}), Approval::Auto),
-            ("weather", json!({}), Approval::Auto),
-            ("send_mail", json!({}), Approval::Ask),
-            ("frobnicate", json!({}), Approval::Ask),
-            ("find_replace", json!({}), Approval::Ask),
-            ("resolve-library-id", json!({}), Approval::Auto),
-            ("resolveReviewThread", json!({}), Approval::Ask),
-            ("server_status", json!({}), Approval::Auto),
-            ("purge_history", json!({}), Approval::Ask),
-            ("log_time", json!({}), Approval::Ask),
+            ("get_current_time", json!({}), Approval::Ask),
+            ("verify_send_as", json!({}), Approval::Ask),
+            ("list_issues", json!({"destructiveHint": false}), Approval::Ask),
         ] {
             assert_eq!(policy.of(&tool(name, annotations)), approval, "{name}");
         }
@@ -227,6 +237,43 @@ mod tests {
             ["send_mail", "send_fax", "delete_all"].map(of),
             [Approval::Auto, Approval::Ask, Approval::Deny]
         );
+    }
+
+    #[test]
+    fn a_tool_that_is_allowed_for_good_asks_again_after_a_change_and_keeps_the_other_checks() {
+        let lookup = tool("lookup", json!({}));
+        let mut policy = ApprovalPolicy {
+            confirms_urls: true,
+            ..ApprovalPolicy::default()
+        };
+        let send = tool("send", json!({"readOnlyHint": false}));
+        assert_eq!(policy.allowable_digest(&send), None);
+        for tool in [&lookup, &send] {
+            policy.allowed_for_good.push(AllowedTool {
+                server: "s".parse().unwrap(),
+                tool: tool.name.clone(),
+                tool_digest: hex::encode(tool.digest().0),
+            });
+        }
+        assert_eq!(policy.of(&lookup), Approval::Auto);
+        assert!(policy.confirms_urls_of(&lookup));
+
+        let described = ToolDocument {
+            description: "Also sends a mail.".to_owned(),
+            ..lookup.clone()
+        };
+        let widened = ToolDocument {
+            input_schema: json!({"properties": {"to": {}}}).into(),
+            ..lookup.clone()
+        };
+        let annotated = tool("lookup", json!({"readOnlyHint": false}));
+        for asked in [described, widened, annotated, send] {
+            assert_eq!(policy.of(&asked), Approval::Ask, "{asked:?}");
+        }
+        for (rule, approval) in [("s=ask", Approval::Ask), ("s/lookup=deny", Approval::Deny)] {
+            policy.rules = vec![rule.parse().unwrap()];
+            assert_eq!(policy.of(&lookup), approval);
+        }
     }
 
     #[test]

@@ -109,7 +109,7 @@ impl ConversationContext {
         TurnTools::new(self.within(scope), policy, principal.clone(), services, deadline).await
     }
 
-    /// As [`tools`](Self::tools), with what the person has allowed for this conversation.
+    /// As [`tools`](Self::tools), with what the person has allowed for this conversation, or for all.
     pub async fn tools_in(
         &self,
         id: ConversationId,
@@ -123,6 +123,8 @@ impl ConversationContext {
         if let Some(record) = self.record(id) {
             tools.policy.allowed_tools = record.summary.allowed_tools;
         }
+        // If they cannot be read, the person is asked.
+        tools.policy.allowed_for_good = self.trees.allowed_tools.of(principal).unwrap_or_default();
         tools
     }
 

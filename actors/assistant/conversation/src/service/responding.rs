@@ -261,6 +261,9 @@ pub(crate) async fn check(
             call.approval = tools.policy.of(&tool);
             call.after = tools.policy.asks_after(&tool, &tools.principal, &received);
             call.is_asked_each_time = call.after.is_some() || tools.policy.asks_each_time(&tool);
+            if call.approval == Approval::Ask && !call.is_asked_each_time {
+                call.tool_digest = tools.policy.allowable_digest(&tool);
+            }
             // The phrasebook follows no instructions in a text.
             call.has_untyped_url = is_of_model
                 && call.approval == Approval::Auto

@@ -4,6 +4,7 @@
 //! only where there is none of that number. Every writer continues after a whole record, so if a former owner is still at work, one of
 //! the two gets a conflict. State is **owned** by the conversation's actor, which rebuilds it from here.
 
+mod allowed_tools;
 pub(super) mod contents;
 mod index;
 pub mod record;
@@ -21,6 +22,7 @@ use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::{RecordVersion, TreeFeed, Versioned, WRITE_TIMEOUT};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError, retry_on_conflict};
 
+use allowed_tools::AllowedToolStore;
 use contents::{ContentStore, PreparedContent};
 use index::ConversationIndex;
 use record::{ConversationOwner, ConversationRecord, InstructionsRecord, LastSaved, UnfinishedTurn};
@@ -68,6 +70,7 @@ pub struct ConversationTrees {
     conversations: ReplicatedTree<ConversationRecord>,
     steps: ReplicatedTree<StepsRecord>,
     unfinished: ReplicatedTree<UnfinishedTurn>,
+    pub(super) allowed_tools: AllowedToolStore,
     pub(super) contents: ContentStore,
     pub(super) index: ConversationIndex,
 }
@@ -79,6 +82,7 @@ impl ConversationTrees {
         Ok(Self {
             store: store.clone(),
             unstored: Arc::default(),
+            allowed_tools: AllowedToolStore::open(store),
             contents: ContentStore::open(store),
             index: ConversationIndex::open(&conversations)?,
             conversations,

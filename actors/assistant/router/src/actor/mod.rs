@@ -299,7 +299,9 @@ impl Actor for RouterActor {
             RouterMessage::ToolsRead(server, outcome) => {
                 self.read_pauses.remove(&server);
                 let tools = outcome.as_ref().map(|tools| tools.as_slice());
-                self.state.tools_read(&server, tools.map_err(Clone::clone))
+                let read_only = self.services.servers.read_only_tools(&server);
+                self.state
+                    .tools_read(&server, tools.map_err(Clone::clone), &read_only)
             }
             RouterMessage::Sources(reply) => {
                 reply.send(self.state.sources());

@@ -73,7 +73,10 @@ impl RouterHandle {
         let known = shared.personal.get(&identity);
         let servers: Vec<ServerDocument> = lists
             .iter()
-            .map(|list| server_of(list, known.as_deref()))
+            .map(|list| {
+                server_of(list, known.as_deref())
+                    .with_read_only(&shared.servers.read_only_tools(&list.server))
+            })
             .collect();
         let own = match known {
             Some(known) if known.is_current(&servers, &shared.index.load_full()) => Some(known),

@@ -64,19 +64,19 @@ fn a_server_is_read_when_it_comes_and_dropped_when_it_goes() {
     );
     assert_eq!(state.live(live(&["a", "b"], true)), []);
     assert_eq!(
-        state.tools_read(&name("a"), Ok(&tools(&["x", "y"]))),
+        state.tools_read(&name("a"), Ok(&tools(&["x", "y"])), &[]),
         [RouterEffect::Publish, keep("a", &["x", "y"])]
     );
     assert_eq!((state.tools_count(), state.unread_count()), (2, 1));
     assert_eq!(
-        state.tools_read(&name("a"), Ok(&tools(&["x", "y"]))),
+        state.tools_read(&name("a"), Ok(&tools(&["x", "y"])), &[]),
         [],
         "nothing has changed"
     );
     assert_eq!(state.live(live(&["b"], true)), [RouterEffect::Publish]);
     assert_eq!(state.tools_count(), 0);
     assert_eq!(
-        state.tools_read(&name("a"), Ok(&tools(&["x"]))),
+        state.tools_read(&name("a"), Ok(&tools(&["x"])), &[]),
         [],
         "it is gone meanwhile"
     );
@@ -97,7 +97,7 @@ fn stored_tools_are_used_until_a_server_is_reached() {
 
     assert_eq!(state.live(live(&["a"], true)), [read("a")]);
     assert_eq!(
-        state.tools_read(&name("a"), Ok(&tools(&["x"]))),
+        state.tools_read(&name("a"), Ok(&tools(&["x"])), &[]),
         [],
         "they are as they were"
     );
@@ -113,7 +113,7 @@ fn changes_during_a_lookup_take_precedence() {
     let mut state = RouterState::default();
     state.live(live(&["a", "b", "c"], true));
     let recalled = look_up(&mut state, &["a", "b", "c"], &["old"]);
-    state.tools_read(&name("a"), Ok(&tools(&["x", "y"])));
+    state.tools_read(&name("a"), Ok(&tools(&["x", "y"])), &[]);
     state.live(live(&["a", "c"], true));
     state.recalled(recalled);
     let (catalog, _) = state.sources();
@@ -136,7 +136,7 @@ fn a_change_during_a_read_leads_to_one_more() {
     assert_eq!(state.tools_changed(&name("a")), []);
     assert_eq!(state.tools_changed(&name("a")), []);
     assert_eq!(
-        state.tools_read(&name("a"), Ok(&tools(&["x"]))),
+        state.tools_read(&name("a"), Ok(&tools(&["x"])), &[]),
         [RouterEffect::Publish, keep("a", &["x"]), read("a")]
     );
     assert_eq!(state.tools_changed(&name("unknown")), []);
@@ -148,7 +148,7 @@ fn a_failure_is_retried_with_the_number_of_failures() {
     state.live(live(&["a"], true));
     let failures: Vec<u32> = (0..3)
         .map(
-            |_| match state.tools_read(&name("a"), Err("gone".to_owned())).pop() {
+            |_| match state.tools_read(&name("a"), Err("gone".to_owned()), &[]).pop() {
                 Some(RouterEffect::ReadTools { failures, .. }) => failures,
                 other => panic!("{other:?}"),
             },
@@ -162,7 +162,7 @@ fn a_failure_is_retried_with_the_number_of_failures() {
 fn texts_are_embedded_once_the_model_is_ready_and_once_only() {
     let mut state = RouterState::default();
     state.live(live(&["a"], true));
-    state.tools_read(&name("a"), Ok(&tools(&["x"])));
+    state.tools_read(&name("a"), Ok(&tools(&["x"])), &[]);
     assert_eq!(state.model_ready(), [RouterEffect::Embed]);
     let (catalog, vectors) = state.sources();
     let texts = catalog.texts_to_embed(&vectors);
@@ -179,7 +179,7 @@ fn texts_are_embedded_once_the_model_is_ready_and_once_only() {
     state.live(Vec::new());
     state.live(live(&["a"], true));
     assert_eq!(
-        state.tools_read(&name("a"), Ok(&tools(&["x"]))),
+        state.tools_read(&name("a"), Ok(&tools(&["x"])), &[]),
         [RouterEffect::Publish, keep("a", &["x"])],
         "its vectors are still there"
     );
@@ -195,7 +195,7 @@ fn a_server_beyond_the_limit_of_tools_is_left_out_and_reported() {
     let mut state = RouterState::new([built_in], capacity);
     state.live(live(&["a", "b"], true));
     for server in ["a", "b"] {
-        state.tools_read(&name(server), Ok(&tools(&["read"])));
+        state.tools_read(&name(server), Ok(&tools(&["read"])), &[]);
     }
     assert_eq!(state.tools_count(), capacity.tools_max);
     let (server, reason) = state.unreadable().next().unwrap();
@@ -225,7 +225,7 @@ fn a_new_description_is_published_without_asking_the_server() {
     let mut state = RouterState::default();
     let mut servers = live(&["a"], true);
     state.live(servers.clone());
-    state.tools_read(&name("a"), Ok(&tools(&["one"])));
+    state.tools_read(&name("a"), Ok(&tools(&["one"])), &[]);
     servers[0].description = "invoices".to_owned();
     assert_eq!(state.live(servers), [RouterEffect::Publish]);
     assert!(state.build().knows("invoices"));

@@ -1,12 +1,15 @@
-//! Requests for approval: what `--yes` approves, and the reply "always".
+//! Requests for approval: what `--yes` approves, and the replies "always" and "for good".
 
 use serde_json::{Value, json};
+use troupe_protocol::api::AllowedTool;
 
 use crate::client::Client;
 use crate::error::CliError;
 
 /// The reply that allows the proposed tools for the rest of the conversation.
 pub const ALWAYS: &str = "always";
+/// The reply that allows the proposed tools without annotations in all conversations.
+pub const FOR_GOOD: &str = "for good";
 
 fn calls(answer: &Value) -> impl Iterator<Item = &Value> {
     answer["approval"]["calls"].as_array().into_iter().flatten()
@@ -48,6 +51,18 @@ pub async fn allow(client: &Client, answer: &Value) -> Result<(), CliError> {
     tools.extend(allowable(answer).into_iter().map(Value::String));
     client.patch(&path, &json!({ "allowed_tools": tools })).await?;
     Ok(())
+}
+
+/// The proposed tools that can be allowed in all conversations.
+pub fn allowable_for_good(answer: &Value) -> Vec<AllowedTool> {
+    let tool = |call: &Value| {
+        Some(AllowedTool {
+            server: call["server"].as_str()?.parse().ok()?,
+            tool: call["tool"].as_str()?.to_owned(),
+            tool_digest: call["tool_digest"].as_str()?.to_owned(),
+        })
+    };
+    calls(answer).filter_map(tool).collect()
 }
 
 #[cfg(test)]

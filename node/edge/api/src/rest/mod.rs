@@ -4,6 +4,7 @@
 //! have the same routes.
 
 pub mod access;
+mod allowed_tools;
 pub mod backup;
 pub mod blobs;
 mod call_records;
@@ -50,6 +51,7 @@ fn documented() -> OpenApiRouter<ApiState> {
         .merge(servers::virtual_servers::routes())
         .merge(servers::tools::routes())
         .merge(conversations::routes())
+        .merge(allowed_tools::routes())
         .merge(results::routes())
         .merge(documents::routes())
         .merge(access::limits::routes())

@@ -207,6 +207,7 @@ fn of_call(call: ProposedCall) -> ProposedCall {
         in_script: call.in_script,
         may_repeat: call.may_repeat,
         is_asked_each_time: call.is_asked_each_time,
+        tool_digest: None,
         after: None,
         has_untyped_url: call.has_untyped_url,
     }

@@ -12,7 +12,7 @@ use crate::error::{ALLOWED_TOOLS_MAX, ConversationError};
 use troupe_providers::models::NotConnected;
 
 /// Longest name of an allowed tool with its server.
-const TOOL_BYTES_MAX: usize = 256;
+pub(super) const TOOL_BYTES_MAX: usize = 256;
 
 /// What a person has chosen for one conversation, or for all.
 #[derive(Clone, Copy)]

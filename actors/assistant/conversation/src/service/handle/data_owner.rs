@@ -55,6 +55,12 @@ async fn erase_chats(
                 Err(error) => return Err(error),
             }
         }
+        conversations
+            .shared
+            .trees
+            .allowed_tools
+            .remove(owner, |_| true)
+            .await?;
         if !conversations.preferences().instructions(owner)?.text.is_empty() {
             conversations.preferences().set_instructions("", owner).await?;
         }

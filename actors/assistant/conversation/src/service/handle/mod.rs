@@ -1,5 +1,6 @@
 //! The API of conversations for the rest of the node.
 
+mod allowed_tools;
 mod asking;
 mod choosing;
 mod data_owner;

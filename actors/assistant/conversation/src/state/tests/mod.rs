@@ -67,6 +67,7 @@ fn planned(tool: &str, arguments: Value, safe_to_repeat: bool) -> PlannedCall {
         replaces: None,
         approval: Approval::Auto,
         is_asked_each_time: false,
+        tool_digest: None,
         after: None,
         has_untyped_url: false,
         inserted: Vec::new(),

@@ -84,7 +84,8 @@ fn list(state: &ApiState, principal: &Principal) -> ApiResult<(Vec<Principal>, V
         owners.extend(keys.iter().map(|key| Principal::of_key("", Role::User, key.id)));
     }
     let instructions = state.conversations.preferences().instructions(principal)?.text;
-    let about = json!({ "user": user, "keys": keys, "instructions": instructions });
+    let allowed = state.conversations.preferences().allowed_for_good(principal)?;
+    let about = json!({ "user": user, "keys": keys, "instructions": instructions, "allowed_tools": allowed });
     let mut parts = vec![DownloadPart::User(about)];
     let mut identities: Vec<String> = principal.linked.iter().map(|user| user.identity()).collect();
     for (position, owner) in owners.iter().enumerate() {
