@@ -32,7 +32,7 @@
     <p class="text-muted mb-3 text-sm">{tools.length > 0 ? "Your chats call these tools without asking. A tool whose definition has changed asks again." : "You have allowed no tool for good."}</p>
     <ul class="space-y-2">
       {#each tools as allowed (allowed)}
-        {@const name = `${allowed.server}/${allowed.tool}`}
+        {const name = $derived(`${allowed.server}/${allowed.tool}`)}
         <li class="flex items-center justify-between gap-3">
           <code class="min-w-0 font-mono text-xs break-all">{name}</code>
           <button type="button" class="btn btn-small" aria-label="Revoke {name}" onclick={() => revoke(allowed)}>Revoke</button>

@@ -1,1 +1,0 @@
-import{Hr as e,Si as r,vi as n}from"./index-CcxLaD5r.js";import{t}from"./PageFrame-oSS85giz.js";import{t as i}from"./KeyList-162GRB2f.js";function a(a){e(`19bzorp`,e=>{n(()=>{r.title=`My API keys and clients · Troupe`})}),t(a,{title:`My API keys and clients`,children:(e,r)=>{i(e,{})},$$slots:{default:!0}})}export{a as default};
