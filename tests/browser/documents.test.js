@@ -124,6 +124,24 @@ test("files are dropped and pasted too, and one that cannot be read holds the qu
   await tray.getByText("broken.pdf").waitFor({ state: "detached" });
 });
 
+test("an attachment keeps its name, and its question is asked again after another one was deleted", async () => {
+  const page = await loggedIn(browser, node);
+  const FERRY = "The ferry leaves at noon.";
+  await page.locator("input[type=file]").setInputFiles([file("ferry.md", FERRY), file("crossing.md", FERRY)]);
+  await page.getByRole("list", { name: "Attached files" }).getByText("Ready").nth(1).waitFor();
+  await page.getByRole("textbox", { name: "Message" }).fill("When does the ferry leave in crossing.md?");
+  await page.keyboard.press("Enter");
+  const article = page.getByRole("article", { name: "Question and answer" });
+  await article.locator(".prose").getByText(/noon/).first().waitFor();
+
+  const address = await article.getByRole("link", { name: "ferry.md" }).getAttribute("href");
+  await node.cli("document", "remove", address.split("/").at(-1));
+  await article.getByRole("button", { name: "Regenerate answer" }).click();
+  await page.getByText("Asked without ferry.md, which was deleted").waitFor();
+  await article.getByRole("link", { name: "ferry.md" }).waitFor({ state: "detached" });
+  await article.locator(".prose").getByText(/noon/).first().waitFor();
+});
+
 test("the library searches the texts of documents, and deletes documents", async () => {
   const page = await loggedIn(browser, node);
   await addToLibrary(page, file("recipe.md", "# Pancakes\n\nStir flour, milk and two eggs."));

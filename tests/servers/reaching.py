@@ -17,9 +17,15 @@ def send(family: int, kind: int, address: str | tuple[str, int]) -> None:
         own.send(b"hello")
 
 
+def write(path: str) -> int:
+    """In place, because a truncation would have Linux count the write anew."""
+    with os.fdopen(os.open(Path(path).expanduser(), os.O_WRONLY | os.O_CREAT, 0o666), "w") as file:
+        return file.write("written")
+
+
 TOOLS = {
     "read": lambda path: Path(path).expanduser().read_text(),
-    "write": lambda path: Path(path).expanduser().write_text("written"),
+    "write": write,
     "signal": lambda process: os.kill(int(process), signal.SIGWINCH),
     "tcp": lambda port: send(socket.AF_INET, socket.SOCK_STREAM, ("127.0.0.1", int(port))),
     "udp": lambda port: send(socket.AF_INET, socket.SOCK_DGRAM, ("127.0.0.1", int(port))),

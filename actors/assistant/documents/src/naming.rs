@@ -89,6 +89,11 @@ impl NamedFiles {
         self.unresolved.is_none() && !self.names.is_empty()
     }
 
+    /// Whether the message is a question that names documents, and no file of a file server.
+    pub fn asks_about_documents(&self) -> bool {
+        self.is_question && !self.is_inherited && !self.documents.is_empty() && self.paths.is_empty()
+    }
+
     /// A search of all documents is no guess for a missing one. But the "it" of "is it raining?" may mean no file at all.
     pub fn allows_guesses(&self) -> bool {
         self.unresolved.is_none() || self.is_inherited

@@ -18,6 +18,7 @@ use troupe_protocol::health::HealthStatus;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::mcp::{ListKind, ToolDescriptor};
 use troupe_protocol::server::{Accounts, Audience, ServerName, Transport};
+use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::UpstreamState;
 use troupe_registry::{RegistryEvent, RegistryHandle};
 use troupe_runtime::Deadline;
@@ -93,6 +94,10 @@ impl ToolSource for NodeServers {
 
     fn is_registered(&self, server: &ServerName) -> bool {
         self.registry.view().get(server.as_str()).is_some()
+    }
+
+    fn registered_at(&self, server: &ServerName) -> Option<Timestamp> {
+        Some(self.registry.view().get(server.as_str())?.created_at)
     }
 
     fn catch_up(&self) -> BoxFuture<'_, bool> {

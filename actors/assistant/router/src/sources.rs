@@ -10,6 +10,7 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::capacity::Capacity;
 use troupe_protocol::mcp::ToolDescriptor;
 use troupe_protocol::server::ServerName;
+use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
 
 pub type ToolsDigest = [u8; 32];
@@ -52,6 +53,11 @@ pub trait ToolSource: Send + Sync + 'static {
 
     /// Whether a server is registered, live or not.
     fn is_registered(&self, server: &ServerName) -> bool;
+
+    /// Tells a server from a removed one of the same name.
+    fn registered_at(&self, _server: &ServerName) -> Option<Timestamp> {
+        None
+    }
 
     /// Waits until [`is_registered`](Self::is_registered) knows all that this node has stored. Returns whether it does.
     fn catch_up(&self) -> BoxFuture<'_, bool> {

@@ -235,7 +235,7 @@ pub enum UpstreamError {
         #[serde(skip)]
         approval: Option<ApprovalId>,
     },
-    /// A guard withholds the result.
+    /// A guard, or Troupe itself, withholds the result.
     Withheld {
         server: ServerName,
         /// The tool, resource or prompt.

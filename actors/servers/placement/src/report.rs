@@ -303,7 +303,7 @@ impl PlacementReporter<'_> {
                 "to keep it there, run `troupe server set {name} --on {node}`; if these files are only caches, set --only-caches"
             );
             if matches!(files, LocalFiles::Written | LocalFiles::Unseen) {
-                advice += "; with --sandbox, it starts with an empty home folder that fails over";
+                advice += "; if they are in HOME, --sandbox gives it an empty home folder that fails over";
             }
             let remedy = choose_placement(advice);
             return Some(

@@ -242,7 +242,7 @@ fn reply(answer: &Value, approves: bool, output: Output) -> Result<Option<String
         output.note("To allow these tools for the rest of this conversation, reply always.");
     }
     if !approval::allowable_for_good(answer).is_empty() {
-        output.note("To allow those without annotations in all your conversations, reply for good.");
+        output.note("To allow those without annotations in all your conversations, with any arguments, reply for good.");
     }
     let line = line("> ")?;
     if let Some(offer) = forms::selected(&line, &offers(answer)) {

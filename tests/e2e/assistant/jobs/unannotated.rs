@@ -49,8 +49,8 @@ async fn a_person_allows_a_tool_for_good_until_it_changes_or_is_revoked() {
     let node = script.node().await;
     let program = node.scratch().join("desk.py");
     fs::copy(REACHING, &program).unwrap();
-    node.add_server("desk", &["python3".to_owned(), program.display().to_string()])
-        .await;
+    let command = ["python3".to_owned(), program.display().to_string()];
+    node.add_server("desk", &command).await;
     let api = &node.api;
     let looks = || calls("desk__own", json!({ "target": "user" }));
 
@@ -94,6 +94,11 @@ async fn a_person_allows_a_tool_for_good_until_it_changes_or_is_revoked() {
     let revoke = ["tool", "allowed", "--revoke", "desk/own"];
     node.cli(&revoke).await.ok();
     assert!(node.cli(&revoke).await.failed().contains("have not allowed"));
+    assert!(asked(api, &script, [looks()]).await.is_some());
+
+    allow(api, &call).await;
+    node.cli(&["server", "remove", "desk"]).await.ok();
+    node.add_server("desk", &command).await;
     assert!(asked(api, &script, [looks()]).await.is_some());
 
     allow(api, &call).await;

@@ -295,7 +295,10 @@ async fn people_are_refused_while_a_command_keeps_data_beside_its_script_or_in_i
     let ada = Person::add(&node, "ada").await.api;
     let bob = Person::add(&node, "bob").await.api;
     let project = folder_on_disk();
-    let script = project.path().join("server.py").display().to_string();
+    fs::create_dir(project.path().join("src")).unwrap();
+    // Linux would not count an addition to a file that was just written.
+    fs::write(project.path().join("notes.json"), "[]").unwrap();
+    let script = project.path().join("src/server.py").display().to_string();
     fs::copy(reaching().last().unwrap(), &script).unwrap();
     node.add_server("desk", &["python3".to_owned(), script]).await;
     let beside = |name: &str| project.path().join(name).display().to_string();
@@ -311,7 +314,7 @@ async fn people_are_refused_while_a_command_keeps_data_beside_its_script_or_in_i
     assert!(!refusal.contains(&beside("")), "{refusal}");
     assert_has(
         &run(&node, "status").await.stdout,
-        &["desk keeps data in", "--sandbox"],
+        &["desk keeps data in", "keep its data in HOME"],
     );
     call(&node.api, "read", &beside("notes.json")).await.unwrap();
 
@@ -330,6 +333,23 @@ async fn people_are_refused_while_a_command_keeps_data_beside_its_script_or_in_i
     )
     .await;
     let withheld = call(&ada, "write", "of-ada").await.unwrap_err();
-    assert_has(&withheld, &["it has run", "--sharing shared"]);
+    assert_has(&withheld, &["result is withheld", "--sharing shared"]);
     call(&bob, "read", "of-ada").await.unwrap_err();
+}
+
+#[tokio::test]
+async fn a_change_that_makes_people_share_a_process_says_so() {
+    if parts::sandbox().is_none() {
+        return;
+    }
+    let node = Node::start().await;
+    Person::add(&node, "ada").await;
+    node.add_server_with("desk", &["--sandbox"], &reaching()).await;
+    let folder = tempfile::tempdir().unwrap();
+    let changed = run(
+        &node,
+        &format!("server set desk --allow-write {}", folder.path().display()),
+    )
+    .await;
+    assert_has(&changed.stderr, &["all people share one process"]);
 }

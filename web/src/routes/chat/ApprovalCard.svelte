@@ -79,7 +79,7 @@
       {#if unannotated.length > 0}<button type="button" class="btn" disabled={deciding} aria-describedby="{id}-for-good" onclick={approveForGood}>Allow for good</button>{/if}
       <p id="{id}-allow" class="text-muted w-full text-xs break-words">“Allow in this chat” also approves all later calls of {allowable.join(", ")}, with any arguments. “Allow for this answer” does so until this answer ends.</p>
       {#if unannotated.length > 0}
-        <p id="{id}-for-good" class="text-muted w-full text-xs break-words">Troupe does not know whether {unannotated.map(({ server, tool }) => `${server}/${tool}`).join(", ")} can change something. “Allow for good” approves such calls in all your chats.</p>
+        <p id="{id}-for-good" class="text-muted w-full text-xs break-words">Troupe does not know whether {unannotated.map(({ server, tool }) => `${server}/${tool}`).join(", ")} can change something. “Allow for good” approves its calls in all your chats, with any arguments.</p>
       {/if}
     {/if}
   </div>

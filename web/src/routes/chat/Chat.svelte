@@ -10,6 +10,7 @@
   import { modelChoices } from "$lib/chat/models";
   import { isFinal } from "$lib/chat/turns";
   import { Attachments } from "$lib/documents/attachments.svelte";
+  import { withoutDeleted } from "$lib/documents/deleted";
   import { dropZone } from "$lib/documents/drop";
   import { redirect } from "$lib/redirect";
   import { toasts } from "$lib/toasts.svelte";
@@ -172,9 +173,11 @@
   async function sayWithFiles(text: string, editedId?: string, client?: SayRequest["client"]): Promise<boolean> {
     // Another conversation may be open when the node responds.
     const [key, files] = [draftKey, attachments];
-    const kept = conversation?.turns.find((turn) => turn.id === editedId)?.attachments ?? [];
-    const ids = new Set([...kept.map(({ id }) => id), ...files.ids]);
     const replaces = editedId === lastTurnId ? editedId : undefined;
+    const attached = conversation?.turns.find((turn) => turn.id === editedId)?.attachments ?? [];
+    const kept = attached.length > 0 ? await withoutDeleted(attached) : [];
+    if (key !== draftKey) return false;
+    const ids = new Set([...kept.map(({ id }) => id), ...files.ids]);
     const isSent = await say({ text, attachments: [...ids], replaces, client });
     if (isSent) files.clear();
     else if (editedId === undefined) await restore(key, text);

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use parking_lot::Mutex;
 use tokio::sync::broadcast;
 use troupe_protocol::access::{Principal, Via};
+use troupe_protocol::api::AllowedTool;
 use troupe_protocol::conversation::{ConversationEvent, Scope, Turn};
 use troupe_protocol::event::FlowEvent;
 use troupe_protocol::id::ConversationId;
@@ -23,6 +24,7 @@ use crate::eviction::{AwakeActor, AwakeActors};
 use crate::messages::ConversationMessage;
 use crate::service::reconciler::ReconcilerMessage;
 use crate::storage::ConversationTrees;
+use crate::storage::allowed_tools::AllowedToolRecord;
 use crate::storage::record::ConversationRecord;
 use troupe_router::RouterHandle;
 use troupe_tool_calls::ToolCaller;
@@ -124,8 +126,19 @@ impl ConversationContext {
             tools.policy.allowed_tools = record.summary.allowed_tools;
         }
         // If they cannot be read, the person is asked.
-        tools.policy.allowed_for_good = self.trees.allowed_tools.of(principal).unwrap_or_default();
+        tools.policy.allowed_for_good = self.allowed_for_good(principal).unwrap_or_default();
         tools
+    }
+
+    /// The tools that the person has allowed for all conversations, without those of removed servers.
+    pub fn allowed_for_good(&self, principal: &Principal) -> Result<Vec<AllowedTool>, StoreError> {
+        let mut records = self.trees.allowed_tools.of(principal)?;
+        records.retain(|(_, record)| self.is_of_present_server(record));
+        Ok(records.into_iter().map(|(_, record)| record.allowed).collect())
+    }
+
+    pub fn is_of_present_server(&self, record: &AllowedToolRecord) -> bool {
+        self.services.router.registered_at(&record.allowed.server) == record.server_registered_at
     }
 
     /// Begins to load the reranking model for a person with documents, who will ask soon.

@@ -4,7 +4,7 @@
 //! only where there is none of that number. Every writer continues after a whole record, so if a former owner is still at work, one of
 //! the two gets a conflict. State is **owned** by the conversation's actor, which rebuilds it from here.
 
-mod allowed_tools;
+pub(super) mod allowed_tools;
 pub(super) mod contents;
 mod index;
 pub mod record;

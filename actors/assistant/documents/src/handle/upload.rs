@@ -227,6 +227,8 @@ impl DocumentWriter<'_> {
                 && !known.is_produced()
                 // A sync may replace or remove a document with a path.
                 && (known.path().is_none() || (known.name == new.name && new.passing_until.is_none()))
+                // A question may name its attachment.
+                && (known.name == new.name || !(known.is_attachment || new.is_attachment))
                 && known.collection == new.collection
                 && known.giver.is(principal)
                 && essence(&known.media_type) == essence(&new.media_type)

@@ -50,6 +50,7 @@ fn described(table: &Table, mut source: Value) -> Value {
     source["rows"] = json!(table.rows);
     source["doubts"] = json!(table.doubts);
     source["totals"] = json!(table.totals);
+    source["subtotals"] = json!(table.subtotals);
     source
 }
 

@@ -14,6 +14,7 @@ mod several;
 use troupe_documents::naming::{NamedFiles, ask_which};
 use troupe_protocol::text::escape_markdown;
 use troupe_router::responder::{ReadCall, ResponderRequest, Response};
+use troupe_tools::SERVER_NAME;
 
 use crate::asking::{Ask, Memo, Outcome};
 use crate::{databases, dates, files, git, notes, quotes, routing, sums, tables, talk};
@@ -106,17 +107,33 @@ async fn by_form(ask: &Ask<'_>) -> Option<Outcome> {
 
 /// Any tool, table or text may have the answer.
 async fn by_search(ask: &Ask<'_>) -> Option<Outcome> {
-    let routed = Box::pin(routing::answer(ask)).await;
+    let mut routed = Box::pin(routing::answer(ask)).await;
+    let named = Box::pin(quotes::named_files(ask)).await;
+    // No server can read a document by its name.
+    routed.take_if(|routed| named.asks_about_documents() && only_reads_servers(&routed.outcome.response));
     if routed.as_ref().is_some_and(|routed| routed.is_certain) {
         return routed.map(|routed| asked(routed.outcome, ask));
     }
-    let named = Box::pin(quotes::named_files(ask)).await;
     let mut outcome = by_sources(ask, &named, routed.map(|routed| routed.outcome)).await?;
     // A decline, too, replaces the memo, so that "it" is not the file of an earlier answer.
     if !named.names.is_empty() {
         outcome = outcome.noting(|memo| memo.keep(quotes::NAMED, &named.names));
     }
     Some(asked(outcome, ask))
+}
+
+fn only_reads_servers(response: &Response) -> bool {
+    let reads = |server: &str, may_change: bool| server != SERVER_NAME && !may_change;
+    match response {
+        Response::Calls { planned, .. } => planned
+            .iter()
+            .all(|call| reads(&call.route.server, call.may_change)),
+        Response::Ended(ending) => ending
+            .offers
+            .iter()
+            .all(|offer| reads(&offer.server, offer.may_change)),
+        _ => false,
+    }
 }
 
 /// Tables, then quotations, then the tool that is not certain.

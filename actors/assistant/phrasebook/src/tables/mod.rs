@@ -198,15 +198,21 @@ async fn among(ask: &Ask<'_>, mut tables: Vec<Table<'_>>, cell: Option<&str>) ->
         return refusal.or(named.map(|table| Outcome::declined(too_hard(table))));
     };
     let is_rival = |(other, finding): &&(&Table<'_>, Finding)| {
-        finding.fit == best.fit && other.origin != table.origin && finding.text != best.text
+        let is_other =
+            other.origin != table.origin || (!table.document.is_empty() && other.from != table.from);
+        finding.fit == best.fit && is_other && finding.text != best.text
     };
-    let rivals = others
-        .iter()
-        .filter(is_rival)
-        .map(|(other, _)| other.origin.as_str());
-    let origins: Vec<&str> = [table.origin.as_str()].into_iter().chain(rivals).collect();
-    if origins.len() > 1 {
-        return Some(Outcome::declined(ask_which("the question", &origins)));
+    let rivals = others.iter().filter(is_rival).map(|(other, _)| *other);
+    let fitting: Vec<&Table<'_>> = [*table].into_iter().chain(rivals).collect();
+    if fitting.len() > 1 {
+        let name = |one: &&Table<'_>| match one.visible().next() {
+            Some((_, first)) if fitting.iter().filter(|other| other.origin == one.origin).count() > 1 => {
+                format!("{} in {}", first.name, one.origin)
+            }
+            _ => one.origin.clone(),
+        };
+        let names: Vec<String> = fitting.iter().map(name).collect();
+        return Some(Outcome::declined(ask_which("the question", &names)));
     }
     Some(remembered(best.clone(), ask.sentence.whole()).cited(table))
 }

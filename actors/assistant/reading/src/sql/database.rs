@@ -17,6 +17,7 @@ use crate::tables::cell_value::values_of;
 use crate::tables::groups::Names;
 use crate::tables::markdown::cells;
 use crate::tables::remarks::shown;
+use crate::tables::rows::Row;
 use crate::tables::unsure::Unsure;
 
 /// The column with the number of each row in its table, from 1.
@@ -25,6 +26,7 @@ const ROW_COLUMN: &str = "_row";
 const HIDDEN_COLUMN: &str = "_hidden";
 /// Tables of one document.
 const TABLES_MAX: usize = 1_000;
+const SUBTOTALS_MAX: usize = 50;
 /// Rows that are quoted as totals or as doubtful, and the length of each quotation.
 const ROWS_QUOTED_MAX: usize = 3;
 const ROW_CHARS_MAX: usize = 100;
@@ -88,6 +90,8 @@ pub struct Table {
     pub flaws: Vec<(String, String)>,
     /// The row with the total of all rows, if there is one, with a number or nothing for each column of the document.
     pub totals: Vec<Vec<Option<f64>>>,
+    /// The first rows with the total of only a part, as they are written.
+    pub subtotals: Vec<String>,
     pub fractions: Vec<Fractions>,
 }
 
@@ -182,13 +186,14 @@ fn load(
             &mut doubtful_rows
         };
         if survey.totals.doubtful.contains(&row.at) && quoted.len() < ROWS_QUOTED_MAX {
-            let cells: Vec<&str> = (0..row.cells.len()).filter_map(|at| row.cell(at)).collect();
-            quoted.push(format!("“{}”", shortened(&cells.join(" "), ROW_CHARS_MAX)));
+            quoted.push(quotation(&row));
         }
         if survey.totals.grand == Some(row.at) {
             let cells = types.iter().zip(&stored);
             let numbers = cells.map(|(column, cell)| number_of(&column.value(cell)?));
             table.totals.push(std::iter::once(None).chain(numbers).collect());
+        } else if is_total && table.subtotals.len() < SUBTOTALS_MAX {
+            table.subtotals.push(quotation(&row));
         }
         stored_names.fill(&mut stored);
         let is_struck = row.is_struck();
@@ -249,6 +254,11 @@ fn load(
             .push(format!("Left out as totals of other rows: {count} ({rows})."));
     }
     Ok(table)
+}
+
+fn quotation(row: &Row<'_>) -> String {
+    let cells: Vec<&str> = (0..row.cells.len()).filter_map(|at| row.cell(at)).collect();
+    format!("“{}”", shortened(&cells.join(" "), ROW_CHARS_MAX))
 }
 
 fn note_figures_below(table: &mut Table, written: &Written<'_>, text: &str) {

@@ -13,6 +13,7 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::mcp::ToolDescriptor;
 use troupe_protocol::routing::{IndexProgress, IndexStatus, ToolMatch};
 use troupe_protocol::server::ServerName;
+use troupe_protocol::time::Timestamp;
 
 use super::index::dense::QuantizedVector;
 use super::index::meaning::QuestionTexts;
@@ -229,6 +230,11 @@ impl RouterHandle {
     /// Whether a server of this name is registered.
     pub fn is_registered(&self, server: &ServerName) -> bool {
         self.shared.servers.is_registered(server)
+    }
+
+    /// Tells a server from a removed one of the same name.
+    pub fn registered_at(&self, server: &ServerName) -> Option<Timestamp> {
+        self.shared.servers.registered_at(server)
     }
 
     /// The tools of all servers. Ignores permissions.

@@ -2,14 +2,13 @@
 //!
 //! # Layout
 //! - here: the requests, and the state that the caller's node keeps; `relay`: what the server sends meanwhile; `long`: long calls
-//! - `replicas`: which replica gets a call; `statuses`: what other nodes have published
+//! - `asking`: one question to the owner; `replicas`: which replica gets a call; `statuses`: what other nodes have published
 //! - `wire`, `long_call_request`: the messages between the nodes
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use serde_json::value::RawValue;
 use tokio::task::JoinSet;
@@ -30,17 +29,16 @@ use crate::upstream::in_flight::options::CallOptions;
 use crate::upstream::in_flight::{CallTable, NewCall};
 use crate::upstream::params::Envelope;
 use crate::upstream::pooled_server::lists::ListCache;
-use crate::upstream::retry;
 use crate::upstream::subscriptions::RejectedSubscriptions;
 use relay::CallRelay;
 use replicas::Replicas;
-use troupe_cluster::pieces::{self, cut};
-use troupe_cluster::{ActorLocation, ClusterError, ClusterHandle, StreamItem};
+use troupe_cluster::{ActorLocation, ClusterHandle};
 use troupe_outbound::UpstreamError;
 use troupe_protocol::mcp::frame;
 use troupe_runtime::Deadline;
-use wire::{EncodedList, PartialResponse, RequestText, SessionNews, UpstreamRequest, UpstreamResponse};
+use wire::{EncodedList, SessionNews, UpstreamRequest, UpstreamResponse};
 
+mod asking;
 mod long;
 pub(super) mod long_call_request;
 mod relay;
@@ -374,185 +372,6 @@ impl RemoteServer {
             let error = trouble.into_error();
             tracing::debug!(server = %self.name, %error, "cannot send session events to the node that runs the server");
         }
-    }
-
-    async fn text(
-        &self,
-        address: &Address,
-        what: &str,
-        question: UpstreamRequest,
-        deadline: Deadline,
-    ) -> Result<String, RemoteCallError> {
-        match self.ask(address, what, question, None, deadline).await? {
-            (UpstreamResponse::Text(_), text) => Ok(text),
-            _ => Err(self.unexpected(what)),
-        }
-    }
-
-    /// Asks the owner; returns the kind of the answer and its whole text.
-    async fn ask(
-        &self,
-        address: &Address,
-        what: &str,
-        question: UpstreamRequest,
-        relay: Option<&CallRelay<'_>>,
-        deadline: Deadline,
-    ) -> Result<(UpstreamResponse, String), RemoteCallError> {
-        let began = Instant::now();
-        let trouble = |error| self.trouble(address, what, began, error);
-        let stream = self.cluster.stream(address, &question, deadline);
-        let mut stream = stream.map_err(trouble)?;
-        let mut text = String::new();
-        loop {
-            match stream.next().await.map_err(trouble)? {
-                StreamItem::Part(PartialResponse::Notification(message)) => {
-                    if let Some(relay) = relay {
-                        relay.notification(message);
-                    }
-                }
-                StreamItem::Part(PartialResponse::Question {
-                    number,
-                    method,
-                    params,
-                    id,
-                }) => {
-                    let raw =
-                        |text: String| RawValue::from_string(text).map_err(|error| self.garbled(&error));
-                    let params = params.map(raw).transpose()?;
-                    let id = raw(id)?;
-                    if let Some(relay) = relay {
-                        relay.question(number, method, params, id);
-                    }
-                }
-                StreamItem::Part(PartialResponse::Piece(piece)) => self.append(&mut text, &piece)?,
-                StreamItem::End(Ok(UpstreamResponse::Failed(AsJson(error)))) => {
-                    return Err(RemoteCallError::answered((*error).into()));
-                }
-                StreamItem::End(Ok(mut answer)) => {
-                    if let UpstreamResponse::Result(rest)
-                    | UpstreamResponse::Error(rest)
-                    | UpstreamResponse::Text(rest) = &mut answer
-                    {
-                        if text.is_empty() {
-                            text = std::mem::take(rest);
-                        } else {
-                            self.append(&mut text, rest)?;
-                        }
-                    }
-                    return Ok((answer, text));
-                }
-                StreamItem::End(Err(error)) => return Err(RemoteCallError::answered(error)),
-            }
-        }
-    }
-
-    fn append(&self, text: &mut String, piece: &str) -> Result<(), RemoteCallError> {
-        if pieces::append(text, piece, self.message_bytes_max).is_continue() {
-            return Ok(());
-        }
-        Err(RemoteCallError::Final(UpstreamError::TooLarge {
-            server: self.name.clone(),
-            bytes_max: self.message_bytes_max,
-        }))
-    }
-
-    /// The parameters for a question. Long ones are sent before it, in pieces.
-    async fn text_of(
-        &self,
-        address: &Address,
-        method: &str,
-        params: Option<&RawValue>,
-        deadline: Deadline,
-    ) -> Result<Option<RequestText>, RemoteCallError> {
-        let Some(params) = params else { return Ok(None) };
-        let mut rest = params.get();
-        if cut(rest) == rest.len() {
-            return Ok(Some(RequestText::Whole(rest.to_owned())));
-        }
-        let upload = fastrand::u128(..);
-        while !rest.is_empty() {
-            let (piece, behind) = rest.split_at(cut(rest));
-            let text = piece.to_owned();
-            // Boxed: `ask` and this function call each other.
-            let sending: BoxFuture<'_, _> = Box::pin(self.ask(
-                address,
-                method,
-                UpstreamRequest::Piece { upload, text },
-                None,
-                deadline,
-            ));
-            // Whatever the error, the request itself has not begun.
-            sending.await.map_err(|trouble| match trouble {
-                RemoteCallError::Lost(error) => RemoteCallError::NotAsked(error),
-                other => other,
-            })?;
-            rest = behind;
-        }
-        Ok(Some(RequestText::Uploaded(upload)))
-    }
-
-    fn trouble(&self, address: &Address, what: &str, began: Instant, error: ClusterError) -> RemoteCallError {
-        let server = self.name.clone();
-        let method = what.to_owned();
-        match &error {
-            ClusterError::DeadlineExceeded => RemoteCallError::Final(self.too_late(what, began.elapsed())),
-            ClusterError::Lost { node } => RemoteCallError::Lost(UpstreamError::Died {
-                server,
-                retryable: retry::is_idempotent(what),
-                method,
-                reason: Failure::described(format!("node {} disconnected", self.cluster.name_of(*node)))
-                    .into(),
-            }),
-            ClusterError::Overloaded { .. } => RemoteCallError::Final(UpstreamError::Overloaded {
-                server,
-                reason: self.cluster.describe(&error),
-            }),
-            _ if error.is_harmless_to_repeat() => RemoteCallError::NotAsked(UpstreamError::NoOwner {
-                server,
-                reason: self.reason(address, &error).into(),
-                code: error.code(),
-            }),
-            _ => RemoteCallError::Final(UpstreamError::NoOwner {
-                server,
-                reason: self.reason(address, &error).into(),
-                code: error.code(),
-            }),
-        }
-    }
-
-    /// The reason without the address: the whole error names the server already.
-    fn reason(&self, address: &Address, error: &ClusterError) -> Failure {
-        match error {
-            ClusterError::Elsewhere { detail, .. } => why_away(&self.cluster, &self.name, address)
-                .unwrap_or_else(|| Failure::described(detail).with_advice("retry")),
-            error => Failure::described(self.cluster.describe(error)),
-        }
-    }
-
-    fn too_late(&self, method: &str, waited: Duration) -> UpstreamError {
-        UpstreamError::DeadlineExceeded {
-            server: self.name.clone(),
-            method: method.to_owned(),
-            waited_ms: u64::try_from(waited.as_millis()).unwrap_or(u64::MAX),
-        }
-    }
-
-    fn raw(&self, text: String) -> Result<Box<RawValue>, RemoteCallError> {
-        RawValue::from_string(text).map_err(|error| self.garbled(&error))
-    }
-
-    fn garbled(&self, error: &serde_json::Error) -> RemoteCallError {
-        RemoteCallError::Final(UpstreamError::InvalidNodeMessage {
-            server: self.name.clone(),
-            reason: error.to_string(),
-        })
-    }
-
-    fn unexpected(&self, what: &str) -> RemoteCallError {
-        RemoteCallError::Final(UpstreamError::InvalidNodeMessage {
-            server: self.name.clone(),
-            reason: format!("unexpected response to {what}"),
-        })
     }
 }
 

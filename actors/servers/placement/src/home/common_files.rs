@@ -4,13 +4,14 @@
 use std::path::Path;
 
 use troupe_connections::upstream::WatchedWrites;
+use troupe_outbound::runner::PackageRunner;
 use troupe_protocol::api::{Remedy, RemedyAction, Warning, WarningCode, WarningScope};
 use troupe_protocol::server::{DataPath, ServerEntry, ServerName};
 use troupe_runtime::blocking;
 
 use crate::context::PlacementContext;
 use crate::error::PlacementError;
-use crate::needs::ServerRequirements;
+use crate::needs::{ServerRequirements, has_working_folder};
 use crate::record::{CommonFile, FilesRecord, key_of};
 
 /// Enough to outlast the deletion of a few, for a server that keeps a file for each note.
@@ -120,9 +121,17 @@ impl PlacementContext {
             "{server} keeps data in {folder} on {node}, which the processes of all its people would share, so only the node's \
              administrator can call it"
         );
+        let entry = self.registry.view().get(server.as_str())?;
+        // The sandbox gives each person a layer over a package, but lets none write beside another script.
+        let is_package = PackageRunner::of_transport(entry.operation.transport.as_ref()).is_some();
+        let separate = if is_package && !has_working_folder(&entry) {
+            format!("run `troupe server set {server} --sandbox`")
+        } else {
+            "have it keep its data in HOME, and move these files away".to_owned()
+        };
         let advice = format!(
-            "to give each person their own files, run `troupe server set {server} --sandbox`; to share these, set --sharing \
-             shared; if they are only caches, set --only-caches"
+            "to give each person their own data, {separate}; to share these, run `troupe server set {server} --sharing shared`; if \
+             they are only caches, set --only-caches"
         );
         let title = format!("{server} cannot keep its people apart");
         let warning = Warning::new(

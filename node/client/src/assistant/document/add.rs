@@ -69,7 +69,12 @@ pub(super) async fn run(client: &Client, args: &AddArgs, output: Output) -> Resu
             .filter_map(|(name, value)| Some((name, value.clone()?)))
             .collect();
         match upload::add(client, &file, &options).await {
-            Ok(document) => added.push(document),
+            Ok(document) => {
+                if path.is_none() && !file.ends_with(&document.name) {
+                    output.note(&format!("{} is stored as {}", file.display(), document.name));
+                }
+                added.push(document);
+            }
             Err(error) if (args.files.len() == 1 && !has_folders) || fails_for_all(&error) => {
                 return Err(error);
             }

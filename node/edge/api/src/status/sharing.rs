@@ -76,7 +76,7 @@ fn describe_processes(sharing: Option<DefaultSharing>) -> String {
 }
 
 /// For an administrator who lets others call a server whose people get no process of their own, although no option says so.
-pub(crate) fn warning_on_rule(state: &ApiState, server: &str) -> Option<String> {
+pub(crate) fn warning_on_shared_data(state: &ApiState, server: &str) -> Option<String> {
     let sharing = state.registry.default_sharing(&ServerName::new(server).ok()?);
     matches!(sharing, Some(DefaultSharing::NamedData { .. }))
         .then(|| format!("at {server}, {}", describe_processes(sharing)))

@@ -7,6 +7,7 @@ use troupe_protocol::cluster::ClusterFormat;
 use super::check_length;
 use super::choosing::{ChatPreferences, TOOL_BYTES_MAX};
 use crate::error::{ALLOWED_FOR_GOOD_MAX, ConversationError};
+use crate::storage::allowed_tools::AllowedToolRecord;
 
 /// SHA-256 in hexadecimal digits.
 const DIGEST_BYTES: usize = 64;
@@ -15,7 +16,7 @@ impl ChatPreferences<'_> {
     /// # Errors
     /// When the store cannot be read.
     pub fn allowed_for_good(self, principal: &Principal) -> Result<Vec<AllowedTool>, ConversationError> {
-        Ok(self.conversations.shared.trees.allowed_tools.of(principal)?)
+        Ok(self.conversations.shared.allowed_for_good(principal)?)
     }
 
     /// # Errors
@@ -36,7 +37,15 @@ impl ChatPreferences<'_> {
         if others.len() >= ALLOWED_FOR_GOOD_MAX {
             return Err(ConversationError::TooManyAllowed);
         }
-        Ok(shared.trees.allowed_tools.put(principal, tool).await?)
+        let stored = &shared.trees.allowed_tools;
+        stored
+            .remove(principal, |record| !shared.is_of_present_server(record))
+            .await?;
+        let record = AllowedToolRecord {
+            allowed: tool.clone(),
+            server_registered_at: shared.services.router.registered_at(&tool.server),
+        };
+        Ok(stored.put(principal, &record).await?)
     }
 
     /// # Errors
@@ -48,7 +57,9 @@ impl ChatPreferences<'_> {
         principal: &Principal,
     ) -> Result<(), ConversationError> {
         let stored = &self.conversations.shared.trees.allowed_tools;
-        let is_meant = |allowed: &AllowedTool| allowed.server.as_str() == server && allowed.tool == tool;
+        let is_meant = |record: &AllowedToolRecord| {
+            record.allowed.server.as_str() == server && record.allowed.tool == tool
+        };
         if stored.remove(principal, is_meant).await? {
             Ok(())
         } else {

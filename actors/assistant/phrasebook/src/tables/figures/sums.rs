@@ -117,6 +117,22 @@ pub async fn sum(mut question: Question<'_>) -> Attempt {
     if count <= 1 || (function.is_none() && is_rate) {
         return answers::listed(table, selection, &[at], "").await;
     }
+    // A header or a file's name may say what only the first part of the rows is.
+    let mut subjects = selection
+        .tokens
+        .iter()
+        .filter(|token| token.is("column title") && !token.is_used);
+    let subtotal = |token: &Token| {
+        let words = question.sentence.written(token.words.clone());
+        only(table.subtotals.iter().filter(|row| names::has(row, words)))
+    };
+    if let Some(row) = subjects.find_map(subtotal) {
+        let reason = format!(
+            "Only a part of its rows may be meant. It says {}.",
+            escape_markdown(row)
+        );
+        return Err(Miss::Unclear(reason));
+    }
     let figure = Figure::of(function.unwrap_or("sum"), column)?;
     let filled = select(
         table,

@@ -35,6 +35,8 @@ struct Listed {
     #[serde(default)]
     unsure: Vec<String>,
     totals: Vec<Vec<Value>>,
+    #[serde(default)]
+    subtotals: Vec<String>,
     address: Option<String>,
 }
 
@@ -107,6 +109,7 @@ fn whole<'a>(parts: &[Listed], source: Arc<dyn Source + 'a>) -> Table<'a> {
     table.notes = doubts.into_iter().cloned().collect();
     let unsure: BTreeSet<&String> = parts.iter().flat_map(|part| &part.unsure).collect();
     table.unsure = unsure.into_iter().cloned().collect();
+    table.subtotals = parts.iter().flat_map(|part| part.subtotals.clone()).collect();
     table.document.clone_from(&first.document_id);
     if parts.len() == 1 {
         table.totals.clone_from(&first.totals);

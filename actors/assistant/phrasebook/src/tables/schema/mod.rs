@@ -60,6 +60,8 @@ pub struct Table<'a> {
     pub unsure: Vec<String>,
     /// The rows with totals that were left out, with a value for each column.
     pub totals: Vec<Vec<Value>>,
+    /// The rows with the total of only a part, as quotations.
+    pub subtotals: Vec<String>,
     /// The number of rows, after the survey.
     pub rows: usize,
     /// The tables of its file whose rows it has together.
@@ -168,6 +170,7 @@ impl<'a> Table<'a> {
             notes,
             unsure: Vec::new(),
             totals,
+            subtotals: Vec::new(),
             rows: 0,
             parts: 1,
         }

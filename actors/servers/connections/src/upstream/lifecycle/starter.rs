@@ -1,14 +1,15 @@
 //! The actor that starts and stops the actors of servers: on demand, and as the registry changes.
 
-use std::collections::{BTreeSet, HashMap};
+mod following;
+mod stopping;
+
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt;
-use futures::future::join_all;
-use tokio::time::Instant;
 use troupe_cluster::{ActorLocation, NoOwnerReason};
-use troupe_outbound::{ConnectOptions, UpstreamError};
+use troupe_outbound::UpstreamError;
 use troupe_protocol::error::Code;
 use troupe_protocol::failure::Failure;
 use troupe_protocol::server::{Audience, ServerName, Transport};
@@ -16,26 +17,20 @@ use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, Mailbox, O
 
 use super::actor::UpstreamActor;
 use super::displacement::{self, HeldConnection};
-use super::without_account::may_have_login;
 use crate::upstream::connection_key::{ConnectionIdentity, ConnectionKey, FOR_LISTS, address_of};
-use crate::upstream::events::UpstreamEvent;
 use crate::upstream::pool::UpstreamConnectionPool;
 use crate::upstream::pool::list_news::keep_lists;
 use crate::upstream::pool::messages::StarterMessage;
 use crate::upstream::pool::sessions::remove_unused;
-use crate::upstream::pooled_server::config::ServerConfig;
-use crate::upstream::pooled_server::messages::UpstreamMessage;
+use crate::upstream::pooled_server::PooledServer;
 use crate::upstream::pooled_server::session_use::SessionEnd;
-use crate::upstream::pooled_server::{ConnectionState, PooledServer};
 use crate::upstream::transport::endpoint::is_process;
 use crate::upstream::{placed, watch};
-use troupe_outbound::sources::{RegisteredServer, SecretChange, ServerChange};
+use troupe_outbound::sources::{RegisteredServer, ServerChange};
 use troupe_packages::package_locks;
 
 /// Timeout of the supervisor for starting or stopping a child.
 const SUPERVISOR_PATIENCE: Duration = Duration::from_secs(20);
-/// Timeout of a server's actor for ending its process.
-const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 /// Interval at which the starter checks whether a server that moves to this node can start.
 const TAKE_OVER_AGAIN_AFTER: Duration = Duration::from_millis(50);
 /// Longest interval between two checks for idle connections.
@@ -43,10 +38,6 @@ const IDLE_CHECK_INTERVAL_MAX: Duration = Duration::from_secs(60);
 /// Maximum number of dedicated connections from this node to one server, for clients with different capabilities.
 /// Each may be a process.
 const DEDICATED_OF_SERVER_MAX: usize = 6;
-/// Time for calls that began just before their connection was closed.
-const DRAIN_TIME_MAX: Duration = Duration::from_secs(60);
-/// Interval at which these calls are checked.
-const DRAIN_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 /// Capacity of the mailbox of a server's actor.
 const MESSAGES_MAX: u32 = 256;
 
@@ -255,167 +246,6 @@ impl ConnectionStarter {
         }
     }
 
-    /// Closes the connections of sessions that another node resumes now. Returns whether some still have calls.
-    fn release_sessions(&self, ctx: &Context<Self>) -> bool {
-        let mut has_calls = false;
-        for pooled_server in self.connection_pool.dedicated.load().values() {
-            let is_elsewhere = self.connection_pool.places_sessions()
-                && pooled_server.is_placed_session()
-                && matches!(
-                    self.connection_pool
-                        .cluster
-                        .locate(&pooled_server.placement.address),
-                    ActorLocation::At(..)
-                );
-            if !is_elsewhere {
-                continue;
-            }
-            if pooled_server.calls.len() > 0 {
-                has_calls = true;
-            } else {
-                self.stop_dedicated(pooled_server, ctx);
-            }
-        }
-        has_calls
-    }
-
-    /// Closes the connections whose homes now belong to another unit. Their running calls finish.
-    fn release_former_units(&self, ctx: &Context<Self>) {
-        for pooled_server in self.connection_pool.dedicated.load().values() {
-            let identity = &pooled_server.connection_key.identity;
-            if self
-                .connection_pool
-                .addresses
-                .unit_of(&pooled_server.name, identity)
-                != pooled_server.processes.unit
-            {
-                self.stop_dedicated(pooled_server, ctx);
-            }
-        }
-    }
-
-    /// Updates the actor of a server to its entry.
-    async fn follow(&self, name: &ServerName) {
-        let servers = &self.connection_pool.servers;
-        if servers.find(name).is_none() {
-            // Not only this one: a late line may have brought back the log of a server that was removed before.
-            self.connection_pool
-                .logs
-                .retain(|server| servers.find(server).is_some());
-        }
-        if !self.connection_pool.is_placed(name) {
-            self.connection_pool.forget_remote(name);
-        }
-        let mut connections = self.dedicated_to(name);
-        connections.extend(self.connection_pool.pooled_server(name));
-        let mut ended = Vec::new();
-        let mut reason = String::new();
-        for pooled_server in &connections {
-            match self.transport_of(pooled_server) {
-                Ok(transport) => self.update(pooled_server, &transport),
-                Err(why) => {
-                    reason = why.to_string();
-                    pooled_server.session.set_end(SessionEnd::Interrupted);
-                    ended.push(Arc::clone(pooled_server));
-                }
-            }
-        }
-        if ended.is_empty() {
-            return self.connection_pool.remove_unregistered_files(name);
-        }
-        self.connection_pool.remove(&ended);
-        // At the same time, because the handover waits for all of them to end.
-        join_all(
-            ended
-                .iter()
-                .map(|pooled_server| stop(&self.connection_pool, pooled_server)),
-        )
-        .await;
-        self.connection_pool.remove_unregistered_files(name);
-        if ended.len() == connections.len() {
-            self.connection_pool.announced_list_changes.forget(name);
-            let server = name.clone();
-            let _ = self.connection_pool.events.send(UpstreamEvent::Down {
-                server,
-                reason: Failure::described(reason).into(),
-            });
-        }
-    }
-
-    /// The transport that a connection has to use now, or why the connection has to end.
-    fn transport_of(&self, pooled_server: &PooledServer) -> Result<Transport, UpstreamError> {
-        let name = &pooled_server.name;
-        let transport = self.registered(name)?;
-        let is_surplus = self
-            .connection_pool
-            .is_surplus(name, &pooled_server.connection_key);
-        let has_other_home =
-            pooled_server.config.options.lock().personal != self.options_for(pooled_server).personal;
-        if is_surplus || has_other_home || pooled_server.is_personal != self.connection_pool.is_personal(name)
-        {
-            // The next call creates the connections that the entry now requires.
-            return Err(UpstreamError::Stopped(name.clone()));
-        }
-        let identity = &pooled_server.connection_key.identity;
-        // `release_former_units` closes the others.
-        if self.connection_pool.addresses.unit_of(name, identity) == pooled_server.processes.unit {
-            self.check_owner(name, identity, &transport)?;
-        }
-        Ok(transport)
-    }
-
-    fn options_for(&self, pooled_server: &PooledServer) -> ConnectOptions {
-        let identity = &pooled_server.connection_key.identity;
-        ServerConfig::options_for(
-            &*self.connection_pool.servers,
-            &pooled_server.name,
-            identity,
-            &pooled_server.gate,
-        )
-    }
-
-    /// Updates one connection to the server's entry, which has this transport.
-    fn update(&self, pooled_server: &PooledServer, transport: &Transport) {
-        let name = &pooled_server.name;
-        pooled_server.calls.allow(self.calls_max(name));
-        *pooled_server.config.start_timeout.lock() = self.connection_pool.servers.start_timeout(name);
-        let is_restart_due = pooled_server
-            .config
-            .is_restart_due(self.connection_pool.restarted_at(name));
-        *pooled_server.config.options.lock() = self.options_for(pooled_server);
-        let mut current = pooled_server.config.transport.lock();
-        // Set at once: the same change may be reported twice, but must restart the server once.
-        if is_restart_due || *current != *transport {
-            let reconfigured = UpstreamMessage::Reconfigured(transport.clone());
-            // A rejected message is recorded as a dead letter; the next change or start reads the entry again.
-            if pooled_server.mailbox.tell(reconfigured).is_ok() {
-                *current = transport.clone();
-            }
-        }
-    }
-
-    /// Informs the actors whose servers use a changed secret.
-    fn follow_secrets(&self, change: &SecretChange, ctx: &Context<Self>) {
-        self.connection_pool.announce_tools_of_account(change);
-        for pooled_server in self.connection_pool.all() {
-            let account = pooled_server.account.as_ref();
-            if let Some(account) = account.filter(|account| account.is_affected_by(change)) {
-                if self.connection_pool.has_account(account) {
-                    // A rejected message is recorded as a dead letter; the next start reads the secret.
-                    let _ = pooled_server.mailbox.tell(UpstreamMessage::SecretsChanged);
-                } else {
-                    pooled_server.session.set_end(SessionEnd::Finished);
-                    self.stop_dedicated(&pooled_server, ctx);
-                }
-            } else if may_have_login(&pooled_server, change)
-                || change.concerns(&pooled_server.config.transport.lock())
-            {
-                // A rejected message is recorded as a dead letter; the next start reads the secret.
-                let _ = pooled_server.mailbox.tell(UpstreamMessage::SecretsChanged);
-            }
-        }
-    }
-
     /// The dedicated connections to a server.
     fn dedicated_to(&self, name: &ServerName) -> Vec<Arc<PooledServer>> {
         let dedicated = self.connection_pool.dedicated.load();
@@ -423,80 +253,6 @@ impl ConnectionStarter {
             .values()
             .filter(|pooled_server| pooled_server.name == *name);
         of_server.cloned().collect()
-    }
-
-    /// Closes the dedicated connections that have been idle for some time.
-    fn end_idle(&self, ctx: &Context<Self>) {
-        let dedicated = self.connection_pool.dedicated.load_full();
-        let idle_max = self.idle_max();
-        let open_sessions = self.connection_pool.open_sessions();
-        // The session of all callers lasts as long as the shared connection does.
-        let is_unused = |server: &&Arc<PooledServer>| {
-            !server.activity.is_used_by(&open_sessions)
-                && server.idle_for() > idle_max
-                && !server.has_session_of_all()
-        };
-        for pooled_server in dedicated.values().filter(is_unused) {
-            pooled_server.session.finish_if_clients_are_gone();
-            self.stop_dedicated(pooled_server, ctx);
-        }
-        self.release_sessions(ctx);
-        // A shared process stays, but forgets the users whose sessions have ended.
-        for pooled_server in self.connection_pool.shared.load().values() {
-            pooled_server.activity.is_used_by(&open_sessions);
-        }
-        let check_every = (idle_max / 2).min(IDLE_CHECK_INTERVAL_MAX);
-        ctx.send_after(check_every, StarterMessage::EndIdle);
-    }
-
-    fn idle_max(&self) -> Duration {
-        Duration::from_millis(self.connection_pool.settings.connection_idle_ms_max)
-    }
-
-    /// Closes a dedicated connection in the background: its process may take time to end.
-    fn stop_dedicated(&self, pooled_server: &Arc<PooledServer>, ctx: &Context<Self>) {
-        self.connection_pool.update_dedicated(|dedicated| {
-            dedicated.remove(&(pooled_server.name.clone(), pooled_server.connection_key.clone()));
-        });
-        // A call that comes too late for it notices that and requests another one.
-        pooled_server.move_away();
-        let connection_pool = self.connection_pool.clone();
-        let pooled_server = Arc::clone(pooled_server);
-        ctx.spawn("end a dedicated connection", async move {
-            let until = Instant::now() + DRAIN_TIME_MAX;
-            while pooled_server.calls.len() > 0 && Instant::now() < until {
-                tokio::time::sleep(DRAIN_CHECK_INTERVAL).await;
-            }
-            // The supervisor stops one actor after another, and starts none meanwhile. So the slow part comes first.
-            if pooled_server.calls.len() == 0
-                && let Some(connection) = pooled_server.connection()
-            {
-                pooled_server.close(&connection).await;
-            }
-            // A new connection with this key may have stopped the actor, and taken its path.
-            if !matches!(pooled_server.state(), ConnectionState::Stopped) {
-                stop(&connection_pool, &pooled_server).await;
-            }
-        });
-    }
-
-    async fn follow_all(&self) {
-        let all = self.connection_pool.all();
-        let mut names: BTreeSet<ServerName> = all.iter().map(|server| server.name.clone()).collect();
-        names.extend(self.connection_pool.remotes.load().keys().cloned());
-        for name in names {
-            self.follow(&name).await;
-        }
-    }
-}
-
-async fn stop(connection_pool: &UpstreamConnectionPool, pooled_server: &PooledServer) {
-    let stopped = connection_pool.supervisor.stop_child(
-        pooled_server.mailbox.path(),
-        Deadline::within(SUPERVISOR_PATIENCE),
-    );
-    if let Err(error) = stopped.await {
-        tracing::warn!(server = %pooled_server.name, %error, "the server did not stop in time");
     }
 }
 

@@ -10,7 +10,7 @@
 //! Each node has its own connections to other HTTP servers, but calls in a person's [session](super::session) take the same way.
 //!
 //! # Layout
-//! - `server`: [`PlacedServer`], a server on any node: finds its owner, and follows it when it moves
+//! - `server`: [`PlacedServer`], a server on any node, which is followed when it moves; `location`: its present owner
 //! - `attempts`: how often a request is repeated while the owner changes, and after its loss
 //! - `leaving`: running calls finish before the node gives its servers away
 //! - `news`: the logs that this node publishes, and the news of other nodes
@@ -22,6 +22,7 @@
 
 mod attempts;
 pub(super) mod leaving;
+mod location;
 pub(super) mod news;
 mod server;
 

@@ -5,11 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::value::RawValue;
-use troupe_cluster::{ActorLocation, NoOwnerReason};
 use troupe_outbound::UpstreamError;
 use troupe_policy::{CALLS, CallGate};
-use troupe_protocol::error::Code;
-use troupe_protocol::failure::Failure;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{Descriptor, ListKind};
@@ -20,6 +17,7 @@ use troupe_runtime::{Deadline, OpaqueArc};
 
 use super::attempts::{RetryAttempts, here, is_not_started, is_repeatable};
 use super::leaving::moving_away;
+use super::location::{ServerLocation, info_for, local_server, place_of};
 use crate::upstream::connection_key::{ConnectionIdentity, ConnectionKey};
 use crate::upstream::in_flight::options::CallOptions;
 use crate::upstream::params::Envelope;
@@ -27,7 +25,7 @@ use crate::upstream::pool::UpstreamConnectionPool;
 use crate::upstream::pooled_server::{PooledServer, newer_era, traced};
 use crate::upstream::remote::long_call_request::{LongCallRequest, RunnerEnd};
 use crate::upstream::remote::replicas::ReplicaGuard;
-use crate::upstream::remote::{RemoteCallError, RemoteServer, route, why_away};
+use crate::upstream::remote::{RemoteCallError, RemoteServer};
 use crate::upstream::subscriptions::RejectedSubscriptions;
 
 /// A server on any node. Each use locates it again.
@@ -42,13 +40,6 @@ pub(in crate::upstream) struct PlacedServer {
     /// The server's information for these clients, if they have a connection of another era or with a separate
     /// account.
     own_info: Option<Arc<UpstreamInfo>>,
-}
-
-/// The current location of the server.
-enum ServerLocation {
-    Here,
-    At(NodeId),
-    Nowhere(UpstreamError),
 }
 
 impl PlacedServer {
@@ -514,86 +505,4 @@ pub(in crate::upstream) async fn run_at_owner(
         attempts.after(trouble, false).await?;
     }
     Ok(None)
-}
-
-fn place_of(
-    connection_pool: &UpstreamConnectionPool,
-    name: &ServerName,
-    identity: &ConnectionIdentity,
-    replica: Option<NodeId>,
-) -> ServerLocation {
-    let no_owner = |code: Code, reason: Failure| {
-        ServerLocation::Nowhere(UpstreamError::NoOwner {
-            server: name.clone(),
-            reason: reason.into(),
-            code,
-        })
-    };
-    let cluster = &connection_pool.cluster;
-    let address = route(cluster, &connection_pool.addresses, name, identity, replica);
-    match cluster.locate(&address) {
-        ActorLocation::Here(_) => ServerLocation::Here,
-        ActorLocation::At(node, _) => ServerLocation::At(node),
-        ActorLocation::Nowhere(NoOwnerReason::NoLease) => no_owner(
-            Code::NoQuorum,
-            "this node cannot reach a majority of the cluster; retry later".into(),
-        ),
-        ActorLocation::Nowhere(NoOwnerReason::Moving) => no_owner(
-            Code::PlacedElsewhere,
-            "the server is moving between nodes; retry".into(),
-        ),
-        ActorLocation::Nowhere(NoOwnerReason::NobodyUp) => no_owner(
-            Code::PlacedElsewhere,
-            why_away(cluster, name, &address).unwrap_or_else(|| {
-                "no node is available to run the server; retry when another node is online".into()
-            }),
-        ),
-    }
-}
-
-/// The server's information for these clients, over their connection, which is created if necessary.
-async fn info_for(
-    connection_pool: &OpaqueArc<UpstreamConnectionPool>,
-    name: &ServerName,
-    connection_key: &ConnectionKey,
-    deadline: Deadline,
-) -> Result<Arc<UpstreamInfo>, UpstreamError> {
-    let mut attempts = RetryAttempts::new(connection_pool, name, &connection_key.identity, deadline);
-    loop {
-        let outcome = match place_of(connection_pool, name, &connection_key.identity, None) {
-            ServerLocation::Here => {
-                match local_server(connection_pool, name, connection_key, deadline).await {
-                    Ok(pooled_server) => {
-                        let connection = pooled_server.ready(deadline).await;
-                        connection
-                            .map(|connection| Arc::clone(&connection.info))
-                            .map_err(|error| here(&pooled_server, error))
-                    }
-                    Err(error) => Err(error),
-                }
-            }
-            ServerLocation::At(_) => {
-                let remote = connection_pool.remote(name);
-                remote.ready_for(connection_key, deadline).await
-            }
-            ServerLocation::Nowhere(error) => Err(RemoteCallError::NotAsked(error)),
-        };
-        match outcome {
-            Ok(info) => return Ok(info),
-            Err(trouble) => attempts.after(trouble, true).await?,
-        }
-    }
-}
-
-async fn local_server(
-    connection_pool: &OpaqueArc<UpstreamConnectionPool>,
-    name: &ServerName,
-    connection_key: &ConnectionKey,
-    deadline: Deadline,
-) -> Result<Arc<PooledServer>, RemoteCallError> {
-    let ensured = connection_pool.server_for(name, connection_key, deadline).await;
-    ensured.map_err(|error| match error {
-        UpstreamError::NoOwner { .. } => RemoteCallError::NotAsked(error),
-        other => RemoteCallError::Final(other),
-    })
 }

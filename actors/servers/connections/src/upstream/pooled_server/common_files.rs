@@ -2,7 +2,6 @@
 
 use troupe_outbound::UpstreamError;
 use troupe_protocol::error::Code;
-use troupe_protocol::failure::Failure;
 
 use super::PooledServer;
 
@@ -20,11 +19,11 @@ impl PooledServer {
 
     /// Why the answer of this process must not leave.
     pub(super) fn withheld_for_common_files(&self, what: &str) -> Option<UpstreamError> {
-        let reason = format!("it has run, but {}", self.common_files_reason()?);
-        Some(UpstreamError::OutcomeUnknown {
+        Some(UpstreamError::Withheld {
             server: self.name.clone(),
-            tool: what.to_owned(),
-            reason: Failure::described(reason).into(),
+            what: what.to_owned(),
+            reason: self.common_files_reason()?,
+            code: Code::AccessDenied,
         })
     }
 
@@ -36,8 +35,8 @@ impl PooledServer {
         let server = &self.name;
         (is_personal && self.files.has_common_files()).then(|| {
             format!(
-                "this server keeps data outside your home folder, where all its people would see it. An administrator can \
-                 separate them with `troupe server set {server} --sandbox`, or let them share it with --sharing shared"
+                "this server keeps data outside your home folder, where all its people would see it. An administrator can let \
+                 them share it with `troupe server set {server} --sharing shared`; `troupe status` has the other remedies"
             )
         })
     }

@@ -26,7 +26,7 @@ pub(in crate::upstream) struct ProcessFiles {
     /// The calls of all connections whose processes share a home with this one's.
     pub calls_in_home: Arc<RunningCalls>,
     disk_writes: Mutex<DiskWrites>,
-    /// The process of which no write hides in a page that it had changed at its start.
+    /// The process of which no write hides in a page that was changed before its first call.
     written_back: tokio::sync::Mutex<Option<u32>>,
     /// Held while the cause of writes is looked for.
     checking_writes: tokio::sync::Mutex<()>,
@@ -137,15 +137,14 @@ impl ProcessFiles {
         call
     }
 
-    /// Comes before a call that may write, so that an addition to a file from the process's start is counted.
+    /// Comes before a call that may write, so that an addition to a file that was just changed is counted.
     async fn reveal_writes(&self) {
         let process = self.single_process.ids().pop();
         let mut written_back = self.written_back.lock().await;
         let Some(process) = process.filter(|process| *written_back != Some(*process)) else {
             return;
         };
-        if disk_writes::has_changed_pages(process, &self.single_process)
-            && !disk_writes::write_pages_back().await
+        if !disk_writes::write_pages_back(process, &self.single_process).await
             && let Ok(Some(homes)) = self.processes.home_manager()
             && homes
                 .has_written(&self.processes.unit, WriteEvidence::Unseen)

@@ -21,6 +21,7 @@ use tokio::time::Instant;
 
 use super::process_tree::with_descendants;
 pub(in crate::upstream) use cause::WriteCause;
+use common::CommonFolders;
 pub(in crate::upstream) use end::EndingProcess;
 use home::FileSizes;
 use troupe_processes::single_process::SingleProcess;
@@ -118,19 +119,23 @@ pub(in crate::upstream) struct DiskWrites {
     is_excused: bool,
 }
 
-/// Whether a process or its descendants have changed a page for a disk. Linux counts no further write to it until it is written back.
-pub(in crate::upstream) fn has_changed_pages(process: u32, output: &SingleProcess) -> bool {
-    CounterFiles::of(&with_descendants(process))
-        .read(output)
-        .disk_bytes
-        > 0
-}
-
-/// Writes all changed pages back, since Linux does not tell whose they are. Returns whether that has ended in time.
-pub(in crate::upstream) async fn write_pages_back() -> bool {
-    tokio::time::timeout(WRITE_BACK_TIMEOUT, blocking(rustix::fs::sync))
-        .await
-        .is_ok()
+/// Has the pages written back in which a write of this process could hide: Linux counts none to a page that is changed already.
+/// Returns whether that has ended in time.
+pub(in crate::upstream) async fn write_pages_back(process: u32, output: &Arc<SingleProcess>) -> bool {
+    let output = Arc::clone(output);
+    let writing = blocking(move || {
+        let tree = with_descendants(process);
+        if CounterFiles::of(&tree).read(&output).disk_bytes == 0 {
+            return CommonFolders::of(&tree, &output).write_back();
+        }
+        // Linux does not tell which pages the process has changed at its start.
+        rustix::fs::sync();
+        true
+    });
+    matches!(
+        tokio::time::timeout(WRITE_BACK_TIMEOUT, writing).await,
+        Ok(Ok(true))
+    )
 }
 
 impl DiskWrites {

@@ -273,7 +273,7 @@ fn check_for_mistakes(
     warnings.extend(
         allowed
             .clone()
-            .filter_map(|name| sharing::warning_on_rule(state, name)),
+            .filter_map(|name| sharing::warning_on_shared_data(state, name)),
     );
     for server in allowed.filter_map(|name| state.virtual_servers.get(name)) {
         let name = &server.name;

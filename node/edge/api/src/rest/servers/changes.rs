@@ -25,6 +25,7 @@ use super::server_accounts;
 use crate::delegation;
 use crate::state::ApiState;
 use crate::status::findings::ChangeWarnings;
+use crate::status::sharing;
 
 /// Registers a server. The vault encrypts the values of headers and environment variables.
 #[utoipa::path(
@@ -121,6 +122,7 @@ pub(super) async fn change_server(
     let audited = state.auditing(&caller, action, name.as_str());
     let accounts = server_accounts::count_at(&state, &name);
     let changes_sandbox = patch.sandbox.is_some();
+    let shared_data = sharing::warning_on_shared_data(&state, name.as_str());
     let changed = if check.wait_ms > 0 && patch.names_command_or_url() {
         let wait = Duration::from_millis(check.wait_ms);
         state
@@ -142,6 +144,9 @@ pub(super) async fn change_server(
     let mut warnings = Vec::new();
     if let Some(before) = &before {
         warnings.extend(note_on_change(&name, &before.operation, &changed.operation));
+    }
+    if shared_data.is_none() && state.upstreams.gate().is_shared(&name) {
+        warnings.extend(sharing::warning_on_shared_data(&state, name.as_str()));
     }
     if changes_sandbox {
         warnings.extend(

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use troupe_processes::single_process::SingleProcess;
 
@@ -14,13 +14,16 @@ use super::{bytecode, home};
 const LEVELS: usize = 3;
 /// How far above a script its project may begin.
 const PROJECT_LEVELS: usize = 3;
+/// A script in such a folder belongs to the one above.
+const SOURCE_FOLDERS: [&str; 5] = ["app", "build", "dist", "server", "src"];
+/// Linux writes a changed page back within this time.
+const WRITTEN_BACK_WITHIN: Duration = Duration::from_secs(60);
 const PROJECT_FILES: [&str; 2] = ["package.json", "pyproject.toml"];
-/// Nobody's data: programs, which their authors edit while they run, and logs.
-const IGNORED_ENDINGS: [&str; 11] = [
+/// No person's data: programs, which their authors edit while they run, and logs.
+const IGNORED_ENDINGS: [&str; 10] = [
     "cjs",
     "dist-info",
     "js",
-    "log",
     "map",
     "mjs",
     "py",
@@ -29,7 +32,7 @@ const IGNORED_ENDINGS: [&str; 11] = [
     "swp",
     "ts",
 ];
-const IGNORED_FOLDERS: [&str; 5] = [".git", ".venv", "__pycache__", "node_modules", "venv"];
+const IGNORED_FOLDERS: [&str; 6] = [".git", ".venv", "__pycache__", "logs", "node_modules", "venv"];
 
 pub(super) struct CommonFolders {
     folders: BTreeSet<PathBuf>,
@@ -73,14 +76,27 @@ impl CommonFolders {
     }
 
     pub fn changed_file(&self, after: SystemTime) -> Option<PathBuf> {
-        let files = self
-            .folders
-            .iter()
-            .flat_map(|folder| home::files_in(folder, LEVELS, |entry| self.may_be_data(entry)));
+        self.changed_files(after).next()
+    }
+
+    /// Linux counts a write only to a page that no other program has lately changed. Returns whether the next write will count.
+    pub fn write_back(&self) -> bool {
+        let mut recent = self.changed_files(SystemTime::now() - WRITTEN_BACK_WITHIN);
+        // A file that the node cannot open is closed to its commands, too.
+        recent.all(|file| {
+            fs::File::open(file)
+                .ok()
+                .is_none_or(|file| file.sync_data().is_ok())
+        })
+    }
+
+    fn changed_files(&self, after: SystemTime) -> impl Iterator<Item = PathBuf> {
+        let folders = self.folders.iter();
+        let files =
+            folders.flat_map(|folder| home::files_in(folder, LEVELS, |entry| self.may_be_data(entry)));
         files
-            .filter(|file| file.written_at > after)
+            .filter(move |file| file.written_at > after)
             .map(|file| file.path)
-            .next()
     }
 
     fn may_be_data(&self, entry: &Path) -> bool {
@@ -88,6 +104,7 @@ impl CommonFolders {
         let ending = entry.extension().unwrap_or_default();
         let is_ignored = IGNORED_FOLDERS.contains(&&*name)
             || IGNORED_ENDINGS.iter().any(|ignored| ending == *ignored)
+            || name.split('.').skip(1).any(|ending| ending == "log")
             || bytecode::is_cache(entry)
             || (name.starts_with('.') && entry.parent() == self.node_home.as_deref())
             || self.of_node.iter().any(|own| own == entry);
@@ -124,7 +141,14 @@ fn folders_of_program(process: u32, cwd: &Path) -> Vec<PathBuf> {
     };
     let is_project = |folder: &&Path| PROJECT_FILES.iter().any(|name| folder.join(name).exists());
     let project = file.ancestors().skip(1).take(PROJECT_LEVELS).find(is_project);
-    Vec::from_iter(project.or(file.parent()).map(Path::to_owned))
+    let is_source_folder = |folder: &&Path| SOURCE_FOLDERS.iter().any(|name| folder.ends_with(name));
+    let above_sources = || file.parent().filter(is_source_folder)?.parent();
+    Vec::from_iter(
+        project
+            .or_else(above_sources)
+            .or(file.parent())
+            .map(Path::to_owned),
+    )
 }
 
 #[cfg(test)]
@@ -140,6 +164,9 @@ mod tests {
             ("app/.state", true),
             ("server.py", false),
             ("server.log", false),
+            ("server.log.1", false),
+            ("logs/monday.txt", false),
+            ("log.json", true),
             (".git/index", false),
             (".bash_history", false),
             ("node_modules/.cache/index", false),
