@@ -31,6 +31,8 @@ use troupe_packages::package_locks;
 
 /// Timeout of the supervisor for starting or stopping a child.
 const SUPERVISOR_PATIENCE: Duration = Duration::from_secs(20);
+/// Timeout of a server's actor for ending its process.
+const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 /// Interval at which the starter checks whether a server that moves to this node can start.
 const TAKE_OVER_AGAIN_AFTER: Duration = Duration::from_millis(50);
 /// Longest interval between two checks for idle connections.

@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use serde_json::value::RawValue;
 use troupe_outbound::UpstreamError;
-use troupe_policy::CALLS;
+use troupe_policy::{CALLS, is_server_error};
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{ClientCapabilities, Era, ListKind, method};
 use troupe_runtime::{Deadline, boxed, trace};

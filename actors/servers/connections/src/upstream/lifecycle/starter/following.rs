@@ -99,7 +99,7 @@ impl ConnectionStarter {
     }
 
     /// Updates one connection to the server's entry, which has this transport.
-    fn update(&self, pooled_server: &PooledServer, transport: &Transport) {
+    pub(super) fn update(&self, pooled_server: &PooledServer, transport: &Transport) {
         let name = &pooled_server.name;
         pooled_server.calls.allow(self.calls_max(name));
         *pooled_server.config.start_timeout.lock() = self.connection_pool.servers.start_timeout(name);

@@ -1,6 +1,6 @@
 //! The end of connections that are idle, or belong to another node now.
 
-use super::{ConnectionStarter, SUPERVISOR_PATIENCE};
+use super::{ConnectionStarter, IDLE_CHECK_INTERVAL_MAX, SUPERVISOR_PATIENCE};
 use crate::upstream::pool::UpstreamConnectionPool;
 use crate::upstream::pool::messages::StarterMessage;
 use crate::upstream::pooled_server::{ConnectionState, PooledServer};
@@ -10,8 +10,6 @@ use tokio::time::Instant;
 use troupe_cluster::ActorLocation;
 use troupe_runtime::{Context, Deadline};
 
-/// Timeout of a server's actor for ending its process.
-const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time for calls that began just before their connection was closed.
 const DRAIN_TIME_MAX: Duration = Duration::from_secs(60);
 /// Interval at which these calls are checked.
