@@ -1,5 +1,5 @@
 //! The folders that the processes of all people of a server have in common: those of its program, and a working directory that is
-//! nobody's own. A file that one process keeps there is read by all. All of this blocks.
+//! no person's own. A file that one process keeps there is read by all. All of this blocks.
 
 use std::collections::BTreeSet;
 use std::fs;
