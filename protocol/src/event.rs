@@ -99,7 +99,7 @@ pub enum FlowStep {
     /// A call is not made, because it was rejected or because its arguments are invalid.
     McpCallRefused {
         /// The call.
-        call: ProposedCall,
+        call: Box<ProposedCall>,
         /// Reason why the call is not made.
         problem: Problem,
     },

@@ -412,6 +412,11 @@ fn start(calls: Vec<ProposedCall>) -> Vec<TurnEffect> {
 pub(super) fn refuse(refused: Vec<(ProposedCall, Problem)>) -> Vec<TurnEffect> {
     refused
         .into_iter()
-        .map(|(call, problem)| TurnEffect::Write(FlowStep::McpCallRefused { call, problem }))
+        .map(|(call, problem)| {
+            TurnEffect::Write(FlowStep::McpCallRefused {
+                call: Box::new(call),
+                problem,
+            })
+        })
         .collect()
 }

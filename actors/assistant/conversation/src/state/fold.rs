@@ -242,7 +242,7 @@ fn apply_to_calls(step: FlowStep, at: Timestamp, turn: &mut Turn, running: Optio
             };
             turn.calls.push(ToolCall {
                 script,
-                ..refused_call(call, problem)
+                ..refused_call(*call, problem)
             });
         }
         FlowStep::McpCallStarted {

@@ -310,11 +310,11 @@ mod tests {
             client: None,
         });
         talk.step(FlowStep::McpCallRefused {
-            call: ProposedCall {
+            call: Box::new(ProposedCall {
                 server: "s".to_owned(),
                 tool: "wipe".to_owned(),
                 ..ProposedCall::default()
-            },
+            }),
             problem: Problem::new(Code::CallForbidden, "no"),
         });
         for tool in ["list", "sort"] {

@@ -87,7 +87,7 @@ fn of_step(step: FlowStep) -> FlowStep {
             allowed_tools: Vec::new(),
         },
         FlowStep::McpCallRefused { call, problem } => FlowStep::McpCallRefused {
-            call: of_call(call),
+            call: Box::new(of_call(*call)),
             problem: of_problem(problem),
         },
         FlowStep::McpCallStarted {
