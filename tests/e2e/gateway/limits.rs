@@ -313,7 +313,9 @@ async fn a_question_that_a_limit_refuses_leaves_one_record() {
     let hello = json!({ "arguments": { "text": "hello" } });
     node.api.post(CALL, &hello).await.ok();
     let question = json!({ "text": "echo the text \"hello\"" });
-    let answer = node.api.post("/api/v1/ask", &question).await;
+    let asked = node.api.post("/api/v1/ask", &question).await.ok();
+    let approval = json!({ "text": "yes", "conversation_id": asked["conversation_id"] });
+    let answer = node.api.post("/api/v1/ask", &approval).await;
     assert!(answer.text.contains("T4013"), "{answer:?}");
     let refused = node.api.get("/api/v1/call-records?outcome=refused").await.ok();
     assert_eq!(refused["items"].as_array().unwrap().len(), 1, "{refused:#}");
