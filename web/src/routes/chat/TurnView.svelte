@@ -3,6 +3,7 @@
   import Pencil from "@lucide/svelte/icons/pencil";
   import RefreshCw from "@lucide/svelte/icons/refresh-cw";
   import { ACCOUNT_NEEDED, serversWithoutAccount } from "$lib/accounts/needed";
+  import { withoutDeleted } from "$lib/documents/deleted";
   import { errorHref } from "$lib/manual/addresses";
   import { aboveForms, piecesOf } from "$lib/chat/answer";
   import { changesOf, countsOf, groupedByRemarks, withoutRemarks } from "$lib/chat/calls";
@@ -75,7 +76,12 @@
   const pieces = $derived(final ? piecesOf(answer, turn.calls) : [{ text: answer }]);
   let opened = $state.raw<FoundPassage | null>(null);
 
-  const askAgain = () => onsay({ text: turn.question, attachments: turn.attachments?.map(({ id }) => id), replaces: turn.id });
+
+  async function askAgain(): Promise<boolean> {
+    const { question, attachments = [], id: replaces } = turn;
+    const kept = await withoutDeleted(attachments);
+    return onsay({ text: question, attachments: kept.map(({ id }) => id), replaces });
+  }
 </script>
 
 <article class={["-mx-2 space-y-3 px-2", !last && "skippable", turn.is_replaced && "text-muted border-line-strong rounded-xl border border-dashed py-3"]} aria-label="Question and answer">
