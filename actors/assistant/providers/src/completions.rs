@@ -68,8 +68,8 @@ fn body(settings: &EndpointSettings, asked: &PreparedRequest<'_>) -> Map<String,
             add("reasoning_effort", json!("none"));
         }
     }
-    if asked.is_exact {
-        add("temperature", json!(0));
+    if let Some(temperature) = asked.temperature {
+        add("temperature", json!(temperature));
     }
     add("stream", json!(true));
     add("stream_options", json!({"include_usage": true}));

@@ -149,13 +149,16 @@ impl EndpointSettings {
     }
 }
 
+/// Ollama would take 1.0, at which a small model answers fewer questions; see docs/quality.md.
+const SELF_HOSTED_TEMPERATURE: f64 = 0.2;
+
 /// One attempt of a request, before it is written in an API.
 struct PreparedRequest<'a> {
     request: &'a ChatRequest,
     dialogue: Dialogue<'a>,
     quirks: ProviderQuirks,
-    /// Whether the model is to choose its most likely words.
-    is_exact: bool,
+    /// For Chat Completions; `None` leaves it to the endpoint.
+    temperature: Option<f64>,
 }
 
 struct HttpClients {
@@ -339,7 +342,8 @@ impl ChatClient {
         spent: &mut TokenUsage,
         deadline: Deadline,
     ) -> Result<ChatReply, EndpointError> {
-        self.complete_with_retries(request, false, on_text, spent, deadline)
+        let temperature = self.is_self_hosted().then_some(SELF_HOSTED_TEMPERATURE);
+        self.complete_with_retries(request, temperature, on_text, spent, deadline)
             .await
     }
 
@@ -352,14 +356,20 @@ impl ChatClient {
         request: &ChatRequest,
         deadline: Deadline,
     ) -> Result<ChatReply, EndpointError> {
-        self.complete_with_retries(request, true, &mut |_| (), &mut TokenUsage::default(), deadline)
-            .await
+        self.complete_with_retries(
+            request,
+            Some(0.0),
+            &mut |_| (),
+            &mut TokenUsage::default(),
+            deadline,
+        )
+        .await
     }
 
     async fn complete_with_retries(
         &self,
         request: &ChatRequest,
-        is_exact: bool,
+        temperature: Option<f64>,
         on_text: &mut (dyn FnMut(&str) + Send),
         spent: &mut TokenUsage,
         deadline: Deadline,
@@ -385,7 +395,7 @@ impl ChatClient {
                 request,
                 dialogue: Dialogue::of(request, &self.origin, &attempt),
                 quirks: attempt.quirks(),
-                is_exact,
+                temperature,
             };
             let mut tell = |text: &str| {
                 has_told = true;

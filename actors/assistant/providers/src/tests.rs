@@ -227,6 +227,20 @@ async fn a_server_that_does_not_stream_is_understood_and_its_tokens_estimated() 
 }
 
 #[tokio::test]
+async fn a_self_hosted_model_gets_a_low_temperature() {
+    let script = Script::start(vec![Answer::events(&[HEL, LO])]).await;
+    let deadline = Deadline::within(Duration::from_secs(60));
+    let request = request(vec![user("hello")]);
+    let mut spent = TokenUsage::default();
+    let client = client(&script);
+    client
+        .complete(&request, &mut |_| (), &mut spent, deadline)
+        .await
+        .unwrap();
+    assert_eq!(script.seen()[0]["temperature"], 0.2);
+}
+
+#[tokio::test]
 async fn overload_passes_and_a_member_that_is_refused_is_left_out() {
     let refused = json!({"error": {"message": "Unsupported value: 'temperature' does not support 0"}});
     let script = Script::start(vec![

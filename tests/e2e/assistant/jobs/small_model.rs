@@ -268,29 +268,15 @@ async fn through_the_last_release() {
     assert!(all_right > 0, "the model answered from no tool");
 }
 
-async fn measure_at(temperature: f64) {
-    let (_server, model_url) = start_model(&[]).await;
-    let node = start_node(NodeOptions::default()).await;
-    connect_model(&node, &model_url, CONTEXTS_TOKENS[0], Some(temperature)).await;
-    let right = count_right_answers(&node).await;
-    report::figure(
-        &format!("right answers of 20, temperature {temperature}"),
-        right,
-        "none",
-    );
-    assert!(right > 0, "the model answered from no tool");
-}
-
-#[tokio::test]
-#[ignore = "needs a language model: make bench-model"]
-async fn at_a_low_temperature() {
-    measure_at(0.2).await;
-}
-
 #[tokio::test]
 #[ignore = "needs a language model: make bench-model"]
 async fn at_the_default_temperature_of_ollama() {
-    measure_at(1.0).await;
+    let (_server, model_url) = start_model(&[]).await;
+    let node = start_node(NodeOptions::default()).await;
+    connect_model(&node, &model_url, CONTEXTS_TOKENS[0], Some(1.0)).await;
+    let right = count_right_answers(&node).await;
+    report::figure("right answers of 20, temperature 1", right, "none");
+    assert!(right > 0, "the model answered from no tool");
 }
 
 #[tokio::test]
