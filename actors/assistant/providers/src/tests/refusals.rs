@@ -55,7 +55,8 @@ async fn each_call_gets_an_id_of_its_own_and_a_result() {
 async fn extra_members_are_added_and_removed() {
     let script = Script::start(vec![hello()]).await;
     let mut settings = settings(&script);
-    settings.extra = serde_json::from_value(json!({"top_k": 20, "stream_options": null})).unwrap();
+    settings.extra =
+        serde_json::from_value(json!({"top_k": 20, "stream_options": null, "temperature": null})).unwrap();
     complete(&ChatClient::new(settings).unwrap()).await.0.unwrap();
     let sent = &script.seen()[0];
     assert_eq!(sent["top_k"], 20);
