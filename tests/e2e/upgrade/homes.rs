@@ -95,6 +95,12 @@ async fn a_home_moves_and_fails_over_between_the_releases() {
             for node in 0..3 {
                 wait_released(cluster, node, &[]).await;
             }
+            // From format 7 on, a server waits for its node until its copy is known to be complete.
+            cluster.nodes[0].wait_migrated().await;
+            let is_complete = |placement: &Value| placement["is_copy_behind"].is_null();
+            cluster
+                .wait_placement(SERVER, "with a complete copy", is_complete)
+                .await;
             fail_over(cluster, "from before the upgrade").await;
             write_copied(cluster, "after the upgrade").await;
             fail_over(cluster, "after the upgrade").await;
