@@ -4,7 +4,7 @@
 //! Names of tools and questions go through the same steps, so that `listResourceGroups` and "list my resource groups"
 //! meet in the terms `list`, `resourc` and `group`. What is indexed has more: a word that was split is there as a whole
 //! too (`GitHub`: `git`, `hub` and `github`), and text in a script without blanks, such as Chinese or Thai, is
-//! there as its pairs of characters.
+//! there as its pairs of characters. A word may be one Chinese character or Korean syllable, so [`text_terms`] adds each of these.
 //!
 //! Terms are in NFC, so a letter with a combining mark gives the same term as the composed letter.
 
@@ -71,6 +71,15 @@ pub fn index_terms(text: &str) -> Vec<String> {
         .collect()
 }
 
+/// The terms under which a searched text is found: those of [`index_terms`], and its words of one character.
+pub fn text_terms(text: &str) -> Vec<String> {
+    let analyser = Analyser::default();
+    let text = composed(prefix(text));
+    runs(&text)
+        .flat_map(|(_, run)| analyser.text_terms_of_run(run))
+        .collect()
+}
+
 /// The stems of all words of a text, stop words included, each with its place in the text.
 pub fn stems(text: &str) -> Vec<(Range<usize>, String)> {
     let analyser = Analyser::default();
@@ -130,6 +139,17 @@ impl Analyser {
         found
     }
 
+    fn text_terms_of_run(&self, run: &str) -> Vec<String> {
+        let mut terms = self.terms_of_run(run);
+        if run.contains(may_be_word) {
+            let pieces = split_run(run).into_iter();
+            let long = pieces.filter(|piece| piece.chars().nth(1).is_some());
+            let characters = long.flat_map(str::chars).filter(|c| may_be_word(*c));
+            terms.extend(characters.map(String::from));
+        }
+        terms
+    }
+
     /// The term of a word.
     pub fn stem(&self, word: &str) -> String {
         self.stem_of_lower_case(&composed(word).to_lowercase())
@@ -143,7 +163,7 @@ impl Analyser {
     }
 }
 
-/// Reads texts of one origin as [`index_terms`] does. The same words return in them, and looking up what became of a word
+/// Reads texts of one origin as [`text_terms`] does. The same words return in them, and looking up what became of a word
 /// is faster than splitting and stemming it again.
 pub struct RepeatedWords<Term> {
     analyser: Analyser,
@@ -169,7 +189,7 @@ impl<Term: Copy> RepeatedWords<Term> {
                 found.extend_from_slice(terms);
                 continue;
             }
-            let terms = self.analyser.terms_of_run(run);
+            let terms = self.analyser.text_terms_of_run(run);
             let terms: Box<[Term]> = terms.iter().map(|term| write(term)).collect();
             found.extend_from_slice(&terms);
             self.of_runs.insert(run.into(), terms);
@@ -206,8 +226,12 @@ fn is_southeast_asian(c: char) -> bool {
 
 /// These, and Hiragana, Katakana, Hangul, and Chinese characters.
 fn is_without_blanks(c: char) -> bool {
-    is_southeast_asian(c)
-        || matches!(c, '\u{3040}'..='\u{30ff}' | '\u{3400}'..='\u{4dbf}' | '\u{4e00}'..='\u{9fff}' | '\u{ac00}'..='\u{d7af}')
+    is_southeast_asian(c) || may_be_word(c) || matches!(c, '\u{3040}'..='\u{30ff}')
+}
+
+/// Chinese characters, and syllables of Hangul.
+fn may_be_word(c: char) -> bool {
+    matches!(c, '\u{3400}'..='\u{4dbf}' | '\u{4e00}'..='\u{9fff}' | '\u{ac00}'..='\u{d7af}')
 }
 
 /// Whether an earlier release may have given a text other terms.
@@ -215,7 +239,7 @@ pub fn had_other_terms(text: &str) -> bool {
     composed(text) != text
         || text
             .chars()
-            .any(|c| is_southeast_asian(c) || stemmer_of(c).is_some())
+            .any(|c| is_southeast_asian(c) || may_be_word(c) || stemmer_of(c).is_some())
 }
 
 /// Runs of letters and digits, with where they begin. A combining mark belongs to the letter with which it composes.
@@ -350,6 +374,9 @@ mod tests {
     fn a_word_has_terms_of_the_text_in_which_it_stands() {
         for (word, text) in [
             ("ลาพักร้อน", "พนักงานมีสิทธิลาพักร้อนปีละสิบวัน"),
+            ("猫", "我家的猫喜欢睡觉"),
+            ("犬", "私は犬が好きです"),
+            ("집", "집에서 일합니다"),
             ("ພັກ", "ພະນັກງານພັກໄດ້ສິບມື້"),
             ("ច្បាប់", "បុគ្គលិកមានច្បាប់ឈប់សម្រាក"),
             ("отпуск", "Срок отпуска составляет 28 дней"),
@@ -357,13 +384,14 @@ mod tests {
             ("كتاب", "قرأت الكتاب أمس"),
             ("छुट्टी", "दस दिन की छुट्टी मिलती है"),
         ] {
-            let [wanted, found] = [word, text].map(index_terms);
+            let wanted = index_terms(word);
+            let found = text_terms(text);
             assert!(
                 !wanted.is_empty() && wanted.iter().all(|term| found.contains(term)),
                 "{wanted:?} in {found:?}"
             );
         }
-        assert!(had_other_terms("отпуск") && had_other_terms("ลา") && !had_other_terms("Köln 天气"));
+        assert!(["отпуск", "ลา", "天气"].into_iter().all(had_other_terms) && !had_other_terms("Köln"));
     }
 
     #[test]

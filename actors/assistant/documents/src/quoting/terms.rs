@@ -45,7 +45,7 @@ impl Stems {
         Self(
             stems
                 .map(|(_, stem)| stem)
-                .chain(analysis::index_terms(text))
+                .chain(analysis::text_terms(text))
                 .collect(),
         )
     }

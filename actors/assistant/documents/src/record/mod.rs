@@ -123,7 +123,8 @@ pub struct DerivedFiles {
     /// What was not read, and what is wrong with the file.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
-    /// The [`TERMS_VERSION`] of the index; 0 if words were split at a combining mark, and 1 if all were stemmed as English.
+    /// The [`TERMS_VERSION`] of the index; 0 if words were split at a combining mark, and 1 if all were stemmed as English
+    /// and had two Chinese characters.
     #[serde(default, skip_serializing_if = "has_no_version")]
     pub terms_version: u32,
 }
