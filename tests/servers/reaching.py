@@ -1,6 +1,7 @@
 """An MCP server (2025-06-18, stdio) whose tools use the file, process or socket that the caller names.
 
-With --notes, the files `*.note` in its home are its resources. With the variable SAVE_AS, it writes that file as it ends.
+With --notes, the files `*.note` in its home are its resources. With the variable SAVE_AS, it writes that file as it ends. With
+the file `kept-in` beside this script, the target `kept` stands for the file `kept` in the folder that it names.
 """
 import json
 import os
@@ -36,9 +37,13 @@ TOOLS = {
 }
 
 
+def resolve(target: str) -> str:
+    return f"{Path(__file__).with_name('kept-in').read_text()}/kept" if target == "kept" else target
+
+
 def call(name: str, arguments: dict) -> dict:
     try:
-        text, is_error = str(TOOLS[name](arguments["target"])), False
+        text, is_error = str(TOOLS[name](resolve(arguments["target"]))), False
     except OSError as error:
         text, is_error = str(error), True
     return {"content": [{"type": "text", "text": text}], "isError": is_error}

@@ -163,7 +163,7 @@ warning_codes! {
     ServerCrashing = "server_crashing",
         "The process of a server keeps ending, although Troupe has not stopped it.";
     ServerFilesCommon = "server_files_common",
-        "A command without a sandbox keeps data beside its program or in its working directory, so it refuses further people.";
+        "A command without a sandbox keeps data outside the homes of its people, so it refuses further people.";
     ServerFilesLocal = "server_files_local",
         "A server has local files, and answers without them when it moves to another node.";
     ServerMemory = "server_memory",

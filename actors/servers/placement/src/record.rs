@@ -87,7 +87,8 @@ pub struct FilesRecord {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct CommonFile {
     pub node: NodeId,
-    pub path: String,
+    /// Linux may only have counted the write.
+    pub path: Option<String>,
 }
 
 /// Whether a unit's copy, with its newer versions, has every write that a call has answered.

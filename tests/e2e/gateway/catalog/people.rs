@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use serde_json::{Value, json};
 use troupe_tests::mcp::{self, Era};
@@ -335,6 +336,41 @@ async fn people_are_refused_while_a_command_keeps_data_beside_its_script_or_in_i
     let withheld = call(&ada, "write", "of-ada").await.unwrap_err();
     assert_has(&withheld, &["result is withheld", "--sharing shared"]);
     call(&bob, "read", "of-ada").await.unwrap_err();
+}
+
+#[tokio::test]
+async fn people_are_refused_once_a_command_writes_to_a_fixed_path_but_not_to_one_that_a_call_names() {
+    let home = folder_on_disk();
+    let node = NodeOptions::default().environment("HOME", home.path().to_str().unwrap());
+    let node = node.start().await;
+    let ada = Person::add(&node, "ada").await.api;
+    let bob = Person::add(&node, "bob").await.api;
+    for writer in [&node.api, &ada] {
+        let [project, fixed, exports] = [(); 3].map(|()| folder_on_disk());
+        let script = project.path().join("server.py").display().to_string();
+        fs::copy(reaching().last().unwrap(), &script).unwrap();
+        fs::write(project.path().join("kept-in"), fixed.path().to_str().unwrap()).unwrap();
+        // The server's first write then changes a page that another program has just changed.
+        fs::write(fixed.path().join("kept"), "nothing").unwrap();
+        node.add_server("desk", &["python3".to_owned(), script]).await;
+        let export = exports.path().join("export").display().to_string();
+        call(&ada, "write", &export).await.unwrap();
+        assert_eq!(call(&bob, "read", "kept").await.unwrap(), "nothing");
+
+        // Files of the last milliseconds would count as changed by the next call.
+        tokio::time::sleep(Duration::from_millis(100)).await;
+        call(writer, "own", "process").await.unwrap();
+        let _withheld_from_ada = call(writer, "write", "kept").await;
+        let refusal = call(&bob, "read", "kept").await.unwrap_err();
+        assert_has(&refusal, &["outside your home folder", "--sharing shared"]);
+        assert_has(
+            &run(&node, "status").await.stdout,
+            &["desk keeps data outside HOME"],
+        );
+        printed(&node, "server set desk --only-caches").await;
+        assert_eq!(call(&bob, "read", "kept").await.unwrap(), "written");
+        printed(&node, "server remove desk").await;
+    }
 }
 
 #[tokio::test]

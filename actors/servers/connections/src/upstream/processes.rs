@@ -42,7 +42,7 @@ pub trait HomeManager: Send + Sync + 'static {
         evidence: WriteEvidence,
     ) -> BoxFuture<'a, Result<(), String>>;
 
-    /// Whether the server's people must not use their own processes, because of [`WriteEvidence::CommonFile`].
+    /// Whether the server's people must not use their own processes, because these would have files in common.
     fn has_common_files(&self, server: &ServerName) -> bool;
 
     /// Precedes each call of a process in the home whose name ends with `owner`.
@@ -62,6 +62,8 @@ pub trait HomeManager: Send + Sync + 'static {
 pub enum WriteEvidence {
     /// It has written this file, which the processes of all the server's people can read.
     CommonFile(PathBuf),
+    /// It has written a file, perhaps this one, outside its home and at no path that a call has named.
+    Stray(Option<PathBuf>),
     /// It has written there.
     Seen,
     /// It may have written there.

@@ -1,5 +1,5 @@
-//! Data that a command without a sandbox keeps beside its program, or in a working directory of all its people. Their own processes
-//! would show it to each other, so they are refused while such a file exists.
+//! Data that a command without a sandbox keeps beside its program, in a working directory of all its people, or at a fixed path.
+//! Their own processes would show it to each other, so they are refused while such a file exists.
 
 use std::path::Path;
 
@@ -65,7 +65,7 @@ impl PlacementContext {
     pub(super) async fn note_common_file(
         &self,
         server: &ServerName,
-        path: &Path,
+        path: Option<&Path>,
     ) -> Result<(), PlacementError> {
         let entry = self.registry.view().get(server.as_str());
         let Some(entry) = entry.filter(|entry| self.relies_on_homes(entry)) else {
@@ -73,7 +73,7 @@ impl PlacementContext {
         };
         let file = CommonFile {
             node: self.own,
-            path: path.display().to_string(),
+            path: path.map(|path| path.display().to_string()),
         };
         let note = |files: &mut FilesRecord| {
             if files.common_files.len() < FILES_MAX && !files.common_files.contains(&file) {
@@ -95,8 +95,9 @@ impl PlacementContext {
             let own = self.own;
             let membership = self.cluster.membership();
             let is_gone = move |file: &CommonFile| {
+                let is_deleted = |path: &String| Path::new(path).try_exists().is_ok_and(|exists| !exists);
                 !membership.members.contains_key(&file.node)
-                    || (file.node == own && Path::new(&file.path).try_exists().is_ok_and(|exists| !exists))
+                    || (file.node == own && file.path.as_ref().is_some_and(is_deleted))
             };
             gone = blocking(move || gone.into_iter().filter(is_gone).collect()).await?;
             let forget = |files: &mut FilesRecord| {
@@ -115,10 +116,13 @@ impl PlacementContext {
             return None;
         }
         // The name of the file may be a caller's private data.
-        let folder = Path::new(&file.path).parent()?.display();
+        let folder = file.path.as_ref().and_then(|path| Path::new(path).parent());
+        let place = folder.map_or("outside HOME".to_owned(), |folder| {
+            format!("in {}", folder.display())
+        });
         let node = self.cluster.name_of(file.node);
         let reason = format!(
-            "{server} keeps data in {folder} on {node}, which the processes of all its people would share, so only the node's \
+            "{server} keeps data {place} on {node}, which the processes of all its people would share, so only the node's \
              administrator can call it"
         );
         let entry = self.registry.view().get(server.as_str())?;
@@ -126,6 +130,8 @@ impl PlacementContext {
         let is_package = PackageRunner::of_transport(entry.operation.transport.as_ref()).is_some();
         let separate = if is_package && !has_working_folder(&entry) {
             format!("run `troupe server set {server} --sandbox`")
+        } else if folder.is_none() {
+            "have it keep its data in HOME, move its files away, and set --only-caches".to_owned()
         } else {
             "have it keep its data in HOME, and move these files away".to_owned()
         };

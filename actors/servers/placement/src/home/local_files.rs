@@ -108,8 +108,17 @@ impl FilesAcquirer<'_> {
         name: &PlacementUnit,
         evidence: WriteEvidence,
     ) -> Result<(), PlacementError> {
-        if let WriteEvidence::CommonFile(path) = &evidence {
-            self.context.note_common_file(&name.server, path).await?;
+        match &evidence {
+            WriteEvidence::CommonFile(path) => {
+                self.context.note_common_file(&name.server, Some(path)).await?
+            }
+            // A recipe knows where its package keeps the data of people.
+            WriteEvidence::Stray(path) if !self.context.registry.has_recipe(&name.server) => {
+                self.context
+                    .note_common_file(&name.server, path.as_deref())
+                    .await?;
+            }
+            _ => {}
         }
         let Some(needs) = self.context.needs(name) else {
             return Ok(());

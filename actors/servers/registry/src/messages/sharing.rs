@@ -7,7 +7,7 @@ use troupe_outbound::sources::PeopleInShares;
 use troupe_protocol::server::{Operation, ServerJson, ServerName};
 
 use super::{RegistryContext, RegistryHandle};
-use crate::recipe::{DefaultSharing, cache_folders, read_only_tools};
+use crate::recipe::{DefaultSharing, cache_folders, has_recipe, read_only_tools};
 use crate::view::ListedServer;
 
 impl RegistryContext {
@@ -84,15 +84,16 @@ impl RegistryHandle {
         self.read_recipe(name, read_only_tools)
     }
 
-    fn read_recipe(
-        &self,
-        name: &ServerName,
-        read: fn(&Operation, &[ServerJson]) -> Vec<String>,
-    ) -> Vec<String> {
+    /// Whether the built-in catalogue knows a command's package.
+    pub fn has_recipe(&self, name: &ServerName) -> bool {
+        self.read_recipe(name, has_recipe)
+    }
+
+    fn read_recipe<T: Default>(&self, name: &ServerName, read: fn(&Operation, &[ServerJson]) -> T) -> T {
         let view = self.load();
         match view.entry(name.as_str()).zip(self.shared.sharing_facts.get()) {
             Some((entry, facts)) => read(&entry.operation, (facts.recipes)()),
-            None => Vec::new(),
+            None => T::default(),
         }
     }
 

@@ -63,6 +63,10 @@ pub(crate) fn read_only_tools(operation: &Operation, recipes: &[ServerJson]) -> 
     details_of(operation, recipes).read_only_tools
 }
 
+pub(crate) fn has_recipe(operation: &Operation, recipes: &[ServerJson]) -> bool {
+    StoredCommand::of(operation).is_some_and(|command| command.recipe_among(recipes).is_some())
+}
+
 fn details_of(operation: &Operation, recipes: &[ServerJson]) -> RecipeDetails {
     let recipe = StoredCommand::of(operation).and_then(|command| command.recipe_among(recipes));
     recipe

@@ -16,7 +16,7 @@ use troupe_outbound::runner::PackageTool;
 use troupe_protocol::server::{Package, ServerJson};
 
 pub use default_sharing::DefaultSharing;
-pub(crate) use default_sharing::{cache_folders, read_only_tools};
+pub(crate) use default_sharing::{cache_folders, has_recipe, read_only_tools};
 pub use installed::{complete_request, keeps_data_over_upgrade, without_sandbox};
 pub(crate) use pasted::{PackageUse, RecipeNeeds};
 

@@ -11,7 +11,9 @@ use troupe_runtime::boxed;
 use troupe_server_log::LogRing;
 
 use crate::upstream::connection_key::ConnectionIdentity;
-use crate::upstream::processes::disk_writes::{self, DiskWrites, EndingProcess, WriteCause};
+use crate::upstream::processes::disk_writes::{
+    self, DiskWrites, EndingProcess, NamedPaths, WriteBaseline, WriteCause,
+};
 use crate::upstream::processes::running_calls::{RunningCall, RunningCalls};
 use crate::upstream::processes::{ServerProcesses, WatchedWrites, WriteEvidence};
 
@@ -26,6 +28,7 @@ pub(in crate::upstream) struct ProcessFiles {
     /// The calls of all connections whose processes share a home with this one's.
     pub calls_in_home: Arc<RunningCalls>,
     disk_writes: Mutex<DiskWrites>,
+    named_paths: Mutex<NamedPaths>,
     /// The process of which no write hides in a page that was changed before its first call.
     written_back: tokio::sync::Mutex<Option<u32>>,
     /// Held while the cause of writes is looked for.
@@ -92,6 +95,7 @@ impl ProcessFiles {
             home_owner: owner.keeps_home().then(|| owner.home_owner()),
             calls_in_home: processes.calls_of(&owner.home_owner()),
             disk_writes: Mutex::default(),
+            named_paths: Mutex::default(),
             written_back: tokio::sync::Mutex::default(),
             checking_writes: tokio::sync::Mutex::default(),
             processes,
@@ -106,13 +110,14 @@ impl ProcessFiles {
             .then_some(self.home_owner.as_deref()?)
     }
 
-    pub(super) async fn begin_call(&self, may_change: bool) -> CallAtProcess<'_> {
+    pub(super) async fn begin_call(&self, params: &str, may_change: bool) -> CallAtProcess<'_> {
         if let Some(owner) = self.copied_home()
             && let Ok(Some(homes)) = self.processes.home_manager()
         {
             homes.before_call(&self.processes.unit, owner).await;
         }
         if may_change && self.processes.watches_writes() {
+            self.named_paths.lock().add_from(params);
             boxed(|| self.reveal_writes()).await;
         }
         let running = self.calls_in_home.begin().await;
@@ -144,7 +149,7 @@ impl ProcessFiles {
         let Some(process) = process.filter(|process| *written_back != Some(*process)) else {
             return;
         };
-        if !disk_writes::write_pages_back(process, &self.single_process).await
+        if !disk_writes::write_pages_back().await
             && let Ok(Some(homes)) = self.processes.home_manager()
             && homes
                 .has_written(&self.processes.unit, WriteEvidence::Unseen)
@@ -173,7 +178,8 @@ impl ProcessFiles {
                 if let Some(baseline) = baseline
                     && self.processes.watches_writes()
                 {
-                    ending = EndingProcess::watch(baseline, &self.single_process).await;
+                    let named = self.named_paths.lock().clone();
+                    ending = EndingProcess::watch(baseline, &self.single_process, named).await;
                 }
                 break;
             }
@@ -204,17 +210,39 @@ impl ProcessFiles {
         let Some(baseline) = written_since else {
             return Ok(());
         };
-        let cause = match baseline.common_cause(&self.single_process).await {
-            Some(cause) => cause,
-            None if watched == WatchedWrites::All => {
-                baseline.clone().cause_of_writes(&self.single_process).await
-            }
-            None => return Ok(()),
+        let Some(cause) = self.cause_of_writes(&baseline, watched).await else {
+            return Ok(());
         };
         // The next check then finds them again.
         self.report(cause)
             .await
             .inspect_err(|_| self.disk_writes.lock().explained(baseline))
+    }
+
+    /// `None` if it cannot matter.
+    async fn cause_of_writes(&self, baseline: &WriteBaseline, watched: WatchedWrites) -> Option<WriteCause> {
+        let process = &self.single_process;
+        if let Some(cause) = baseline.common_cause(process).await {
+            return Some(cause);
+        }
+        let binds = watched == WatchedWrites::All;
+        // The node's home may be large, so it is searched only for the write that binds the server.
+        let may_search = binds || process.personal_home.lock().is_some();
+        let named = self.named_paths.lock().clone();
+        if may_search && baseline.has_written_elsewhere(process, named).await {
+            return Some(
+                baseline
+                    .clone()
+                    .cause_of_writes(process)
+                    .await
+                    .outside_own_places(),
+            );
+        }
+        if binds {
+            Some(baseline.clone().cause_of_writes(process).await)
+        } else {
+            None
+        }
     }
 
     async fn report(&self, cause: WriteCause) -> Result<(), String> {
@@ -227,6 +255,12 @@ impl ProcessFiles {
             WriteCause::CommonFile(path) => {
                 let written = format!("to {}", path.display());
                 (WriteEvidence::CommonFile(path), written)
+            }
+            WriteCause::Stray(path) => {
+                let written = path.as_ref().map_or("outside its home".to_owned(), |path| {
+                    format!("to {}", path.display())
+                });
+                (WriteEvidence::Stray(path), written)
             }
             WriteCause::File(path) => (WriteEvidence::Seen, format!("to {}", path.display())),
             WriteCause::Unknown => (

@@ -4,13 +4,15 @@
 //!
 //! # Layout
 //! - here: when the counters are read; `cause`: whether their rise is state; `bytecode`: the caches that Python has written;
-//!   `home`: the changes of a personal home; `common`: those beside the program; `end`: the writes of a process that is stopped
+//!   `home`: the changes of a personal home; `common`: those beside the program; `stray`: those at a place that no call has
+//!   named; `end`: the writes of a process that is stopped
 
 mod bytecode;
 mod cause;
 mod common;
 mod end;
 mod home;
+mod stray;
 
 use std::fs::File;
 use std::os::unix::fs::FileExt;
@@ -21,9 +23,9 @@ use tokio::time::Instant;
 
 use super::process_tree::with_descendants;
 pub(in crate::upstream) use cause::WriteCause;
-use common::CommonFolders;
 pub(in crate::upstream) use end::EndingProcess;
 use home::FileSizes;
+pub(in crate::upstream) use stray::NamedPaths;
 use troupe_processes::single_process::SingleProcess;
 use troupe_runtime::blocking;
 
@@ -42,6 +44,8 @@ struct WriteCounters {
     disk_bytes: u64,
     /// What they have passed to `write`, apart from their output to Troupe. Only differences have a meaning.
     passed_bytes: u64,
+    /// The changed pages of files that they have deleted or truncated.
+    cancelled_bytes: u64,
 }
 
 impl WriteCounters {
@@ -49,6 +53,7 @@ impl WriteCounters {
         Self {
             disk_bytes: self.disk_bytes.wrapping_sub(earlier.disk_bytes),
             passed_bytes: self.passed_bytes.wrapping_sub(earlier.passed_bytes),
+            cancelled_bytes: self.cancelled_bytes.wrapping_sub(earlier.cancelled_bytes),
         }
     }
 }
@@ -83,6 +88,8 @@ impl CounterFiles {
                     counters.disk_bytes += value.parse().unwrap_or(0);
                 } else if let Some(value) = line.strip_prefix("wchar: ") {
                     counters.passed_bytes += value.parse().unwrap_or(0);
+                } else if let Some(value) = line.strip_prefix("cancelled_write_bytes: ") {
+                    counters.cancelled_bytes += value.parse().unwrap_or(0);
                 }
             }
         }
@@ -119,23 +126,11 @@ pub(in crate::upstream) struct DiskWrites {
     is_excused: bool,
 }
 
-/// Has the pages written back in which a write of this process could hide: Linux counts none to a page that is changed already.
+/// Has all pages written back, because Linux counts no write to a page that is changed already, and does not tell which these are.
 /// Returns whether that has ended in time.
-pub(in crate::upstream) async fn write_pages_back(process: u32, output: &Arc<SingleProcess>) -> bool {
-    let output = Arc::clone(output);
-    let writing = blocking(move || {
-        let tree = with_descendants(process);
-        if CounterFiles::of(&tree).read(&output).disk_bytes == 0 {
-            return CommonFolders::of(&tree, &output).write_back();
-        }
-        // Linux does not tell which pages the process has changed at its start.
-        rustix::fs::sync();
-        true
-    });
-    matches!(
-        tokio::time::timeout(WRITE_BACK_TIMEOUT, writing).await,
-        Ok(Ok(true))
-    )
+pub(in crate::upstream) async fn write_pages_back() -> bool {
+    let writing = tokio::time::timeout(WRITE_BACK_TIMEOUT, blocking(rustix::fs::sync));
+    matches!(writing.await, Ok(Ok(())))
 }
 
 impl DiskWrites {

@@ -92,7 +92,12 @@ impl PooledServer {
             };
             let mut at_process = None;
             if connection.is_process() && is_work(method) {
-                at_process = Some(self.files.begin_call(self.may_change_files(outgoing)).await);
+                let params = outgoing.params.map_or("", |params| params.get());
+                at_process = Some(
+                    self.files
+                        .begin_call(params, self.may_change_files(outgoing))
+                        .await,
+                );
             }
             let answered = connection.call(&call).await;
             abandon.disarm();

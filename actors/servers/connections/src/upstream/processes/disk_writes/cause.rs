@@ -7,6 +7,7 @@ use std::time::{Duration, SystemTime};
 
 use super::common::CommonFolders;
 use super::home::HomeFile;
+use super::stray::{NamedPaths, OwnPlaces};
 use super::{CounterFiles, WriteBaseline, WriteCounters, bytecode, home};
 use crate::upstream::processes::process_tree::with_descendants;
 use troupe_processes::single_process::SingleProcess;
@@ -26,6 +27,8 @@ pub(in crate::upstream) enum WriteCause {
     NoState(WriteBaseline),
     /// It has changed this file, which the processes of all the server's people can read.
     CommonFile(PathBuf),
+    /// It has changed a file, perhaps this one, at a place that is neither its own nor named by a call.
+    Stray(Option<PathBuf>),
     /// It has changed this file.
     File(PathBuf),
     /// It has changed a file outside its home.
@@ -73,6 +76,18 @@ impl WriteBaseline {
             CommonFolders::of(&with_descendants(baseline.process), &output).changed_file(baseline.quiet_until)
         });
         finding.await.ok()?.map(WriteCause::CommonFile)
+    }
+
+    /// Whether the process has written since this moment, and neither its home nor a named path has changed.
+    pub async fn has_written_elsewhere(&self, output: &Arc<SingleProcess>, named: NamedPaths) -> bool {
+        let baseline = self.clone();
+        let output = Arc::clone(output);
+        let finding = blocking(move || {
+            let tree = with_descendants(baseline.process);
+            let counters = CounterFiles::of(&tree).read(&output);
+            OwnPlaces::of(&tree, &output, named).lack_writes(&baseline, counters)
+        });
+        finding.await.unwrap_or(false)
     }
 
     /// Blocks.
@@ -209,6 +224,7 @@ mod tests {
         let written = |disk_bytes, passed_bytes| WriteCounters {
             disk_bytes,
             passed_bytes,
+            cancelled_bytes: 0,
         };
         let caches = [5_000, 100, 70];
         assert!(are_only_caches(written(12_288, 9_999), &caches), "with a pipe");
@@ -242,6 +258,7 @@ mod tests {
             let written = WriteCounters {
                 disk_bytes,
                 passed_bytes,
+                cancelled_bytes: 0,
             };
             assert_eq!(account_for(written, sizes), is_accounted, "{case}");
         }

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, SystemTime};
+use std::time::SystemTime;
 
 use troupe_processes::single_process::SingleProcess;
 
@@ -16,10 +16,8 @@ const LEVELS: usize = 3;
 const PROJECT_LEVELS: usize = 3;
 /// A script in such a folder belongs to the one above.
 const SOURCE_FOLDERS: [&str; 5] = ["app", "build", "dist", "server", "src"];
-/// Linux writes a changed page back within this time.
-const WRITTEN_BACK_WITHIN: Duration = Duration::from_secs(60);
 const PROJECT_FILES: [&str; 2] = ["package.json", "pyproject.toml"];
-/// No person's data: programs, which their authors edit while they run, and logs.
+/// No person's data: programs, which their authors edit while they run.
 const IGNORED_ENDINGS: [&str; 10] = [
     "cjs",
     "dist-info",
@@ -32,7 +30,7 @@ const IGNORED_ENDINGS: [&str; 10] = [
     "swp",
     "ts",
 ];
-const IGNORED_FOLDERS: [&str; 6] = [".git", ".venv", "__pycache__", "logs", "node_modules", "venv"];
+const IGNORED_FOLDERS: [&str; 5] = [".git", ".venv", "__pycache__", "node_modules", "venv"];
 
 pub(super) struct CommonFolders {
     folders: BTreeSet<PathBuf>,
@@ -76,27 +74,24 @@ impl CommonFolders {
     }
 
     pub fn changed_file(&self, after: SystemTime) -> Option<PathBuf> {
-        self.changed_files(after).next()
+        self.first_changed(after, |entry| !is_log(entry) && self.may_be_data(entry))
     }
 
-    /// Linux counts a write only to a page that no other program has lately changed. Returns whether the next write will count.
-    pub fn write_back(&self) -> bool {
-        let mut recent = self.changed_files(SystemTime::now() - WRITTEN_BACK_WITHIN);
-        // A file that the node cannot open is closed to its commands, too.
-        recent.all(|file| {
-            fs::File::open(file)
-                .ok()
-                .is_none_or(|file| file.sync_data().is_ok())
-        })
+    pub fn has_changed_log(&self, after: SystemTime) -> bool {
+        let counts = |entry: &Path| is_log(entry) || (self.may_be_data(entry) && entry.is_dir());
+        let is_in_logs = |entry: &Path| entry.parent().is_some_and(is_log);
+        self.first_changed(after, |entry| is_in_logs(entry) || counts(entry))
+            .is_some()
     }
 
-    fn changed_files(&self, after: SystemTime) -> impl Iterator<Item = PathBuf> {
+    pub fn is_of_node(&self, entry: &Path) -> bool {
+        self.of_node.iter().any(|own| own == entry)
+    }
+
+    fn first_changed(&self, after: SystemTime, counts: impl Fn(&Path) -> bool) -> Option<PathBuf> {
         let folders = self.folders.iter();
-        let files =
-            folders.flat_map(|folder| home::files_in(folder, LEVELS, |entry| self.may_be_data(entry)));
-        files
-            .filter(move |file| file.written_at > after)
-            .map(|file| file.path)
+        let mut files = folders.flat_map(|folder| home::files_in(folder, LEVELS, &counts));
+        files.find(|file| file.written_at > after).map(|file| file.path)
     }
 
     fn may_be_data(&self, entry: &Path) -> bool {
@@ -104,12 +99,17 @@ impl CommonFolders {
         let ending = entry.extension().unwrap_or_default();
         let is_ignored = IGNORED_FOLDERS.contains(&&*name)
             || IGNORED_ENDINGS.iter().any(|ignored| ending == *ignored)
-            || name.split('.').skip(1).any(|ending| ending == "log")
             || bytecode::is_cache(entry)
             || (name.starts_with('.') && entry.parent() == self.node_home.as_deref())
-            || self.of_node.iter().any(|own| own == entry);
+            || self.is_of_node(entry);
         !is_ignored
     }
+}
+
+/// A log file, or a folder of them.
+pub(super) fn is_log(entry: &Path) -> bool {
+    let name = entry.file_name().unwrap_or_default().to_string_lossy();
+    name == "logs" || name.split('.').skip(1).any(|ending| ending == "log")
 }
 
 /// The project or folder of a process's script or program, or the packages of the Python environment that has it.

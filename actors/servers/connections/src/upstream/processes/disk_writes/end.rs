@@ -7,23 +7,27 @@ use tokio::sync::oneshot;
 use troupe_processes::single_process::SingleProcess;
 use troupe_runtime::blocking;
 
-use super::common::CommonFolders;
+use super::stray::{NamedPaths, OwnPlaces};
 use super::{CounterFiles, WriteBaseline, WriteCause, WriteCounters};
 use crate::upstream::processes::process_tree::with_descendants;
 
 /// A process that is about to be stopped.
 pub(in crate::upstream) struct EndingProcess {
     baseline: WriteBaseline,
-    common: CommonFolders,
+    places: OwnPlaces,
     last_counters: oneshot::Receiver<WriteCounters>,
 }
 
 impl EndingProcess {
-    pub async fn watch(baseline: WriteBaseline, output: &Arc<SingleProcess>) -> Option<Self> {
+    pub async fn watch(
+        baseline: WriteBaseline,
+        output: &Arc<SingleProcess>,
+        named: NamedPaths,
+    ) -> Option<Self> {
         let output = Arc::clone(output);
         let watching = blocking(move || {
             let process = baseline.process;
-            let common = CommonFolders::of(&with_descendants(process), &output);
+            let places = OwnPlaces::of(&with_descendants(process), &output, named);
             let all = CounterFiles::of(&[process]);
             let runner = counters_of_npm(process);
             let of_runner_before = runner.read_with_output();
@@ -38,7 +42,7 @@ impl EndingProcess {
             output.look_at_end(process, Box::new(look));
             Self {
                 baseline,
-                common,
+                places,
                 last_counters,
             }
         });
@@ -52,12 +56,18 @@ impl EndingProcess {
             return None;
         }
         let output = Arc::clone(output);
-        let finding = blocking(
-            move || match self.common.changed_file(self.baseline.quiet_until) {
-                Some(file) => WriteCause::CommonFile(file),
-                None => self.baseline.explain(counters, &[], &output),
-            },
-        );
+        let finding = blocking(move || {
+            if let Some(file) = self.places.common.changed_file(self.baseline.quiet_until) {
+                return WriteCause::CommonFile(file);
+            }
+            let is_elsewhere = self.places.lack_writes(&self.baseline, counters);
+            let cause = self.baseline.explain(counters, &[], &output);
+            if is_elsewhere {
+                cause.outside_own_places()
+            } else {
+                cause
+            }
+        });
         finding.await.ok()
     }
 }
