@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { PHONE, assertAccessible, assertAccessibleInBothThemes, assertNoComplaints, launch, loggedIn, open, screenshot } from "./support/browser.js";
-import { TroupeNode, eventually } from "./support/node.js";
+import { TroupeNode, eventually, freePort } from "./support/node.js";
 import { IssueTracker } from "./support/tracker.js";
 
 const TOKEN_HEADER = "Authorization: Bearer ${secret:mine/token}";
@@ -112,10 +112,29 @@ test("a token is entered, tested and deleted", async () => {
   await assertAccessible(page, "accounts with a token");
   assert.ok(!(await page.content()).includes(token), "the page shows the token");
 
+  await page.getByRole("button", { name: "Replace credentials: notes" }).click();
+  await dialog.getByLabel("token").fill("mistyped");
+  await page.keyboard.press("Enter");
+  await dialog.getByText("Your former credentials stay in use.").waitFor();
+  await dialog.getByRole("button", { name: "Cancel" }).click();
+  await rowOf(page, "notes").getByText("connected", { exact: true }).waitFor();
+
   await page.getByRole("button", { name: "Disconnect: notes" }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Disconnect" }).click();
   await rowOf(page, "notes").getByText("not connected", { exact: true }).waitFor();
   assertNoComplaints(page, "entering a token");
+});
+
+test("a token for a server that cannot be asked is marked as untested", async () => {
+  await node.send("POST", "/api/v1/servers", { name: "away", url: `http://127.0.0.1:${await freePort()}/mcp`, headers: { Authorization: "Bearer ${secret:mine/token}" } });
+  const page = await loggedIn(browser, node);
+  await page.goto(`${node.base}/#/accounts?connect=away`);
+  await page.getByRole("dialog").getByLabel("token").fill("perhaps-right");
+  await page.keyboard.press("Enter");
+  await rowOf(page, "away").getByText("untested", { exact: true }).waitFor();
+  await page.reload();
+  await rowOf(page, "away").getByText("untested", { exact: true }).waitFor();
+  await node.send("DELETE", "/api/v1/servers/away");
 });
 
 test("an administrator connects the account of a program", async () => {

@@ -150,7 +150,7 @@ describe("catalogue", { skip: whyAbsent("sandbox") }, () => {
     await press(page, "Switch to 2.0.0");
     await page.getByText("greeter has version 2.0.0").waitFor();
     await visit(page, "/registry/servers/greeter");
-    await press(page, "Undo upgrade");
+    await press(page, "Revert");
     await press(page, "Switch to 1.0.0");
     await page.getByText("com.example/greeter 1.0.0").waitFor();
     assertNoComplaints(page, "upgrading");

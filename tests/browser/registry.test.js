@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { after, before, test } from "node:test";
-import { PHONE, act, assertAccessible, assertNoComplaints, launch, loggedIn, screenshot, visit } from "./support/browser.js";
+import { PHONE, act, assertAccessible, assertNoComplaints, confirmChange, ignore, launch, loggedIn, screenshot, visit } from "./support/browser.js";
 import { GrpcShop, SHOP_PROTO } from "./support/grpc.js";
 import { TroupeNode, assertEventually, eventually, servers, whyAbsent } from "./support/node.js";
 
@@ -111,7 +111,8 @@ test("a new secret does not replace a secret with the same name", async () => {
   await add();
   await page.getByRole("button", { name: "Actions for mail-token" }).waitFor();
   await add();
-  await dialog.getByText("The secret mail-token already exists.").waitFor();
+  await dialog.getByText(/mail-token.* exists/).waitFor();
+  ignore(page, 412);
   assertNoComplaints(page, "adding secrets");
 });
 
@@ -161,6 +162,7 @@ test("an import replaces a server only when that is chosen", async () => {
   await replace.waitFor();
   assert.equal(await command(), "staging");
   await replace.click();
+  await confirmChange(page, "replaces the server db", "Replace");
   await dialog.getByText("Changed: db").waitFor();
   assert.equal(await command(), "prod");
   await node.send("DELETE", "/api/v1/servers/db");
@@ -219,7 +221,7 @@ test("a list that was left is not read again for an earlier event", async () => 
 
 test("a dialog that is closed while it works still reports the result", async () => {
   const page = await loggedIn(browser, node, { route: "/registry" });
-  const held = new Promise((hold) => page.route("**/api/v1/servers/clock", hold));
+  const held = new Promise((hold) => page.route("**/api/v1/servers/clock", (route) => (route.request().method() === "DELETE" ? hold(route) : route.continue())));
   await act(page, "clock", "Remove");
   const dialog = page.getByRole("dialog", { name: "Remove clock" });
   await dialog.getByRole("textbox").fill("clock");

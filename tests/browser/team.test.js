@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
-import { DESKTOP, act, assertAccessibleInBothThemes, assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn, open, screenshot, visit } from "./support/browser.js";
+import { DESKTOP, act, assertAccessibleInBothThemes, assertAccessibleOnAllScreens, assertNoComplaints, confirmChange, enter, ignore, launch, loggedIn, open, screenshot, visit } from "./support/browser.js";
 import { longTest } from "./support/long.js";
 import { TroupeNode, assertEventually, eventually, servers } from "./support/node.js";
 
@@ -25,25 +25,11 @@ after(async () => {
 
 const row = (page, text) => page.getByRole("row").filter({ hasText: text });
 
-/** Enters several names into one field. */
-async function enter(dialog, label, ...names) {
-  const field = dialog.getByLabel(label, { exact: true });
-  for (const name of names) {
-    await field.fill(name);
-    await field.press("Enter");
-  }
-}
-
 async function callTool(tool, args, key, server = "everything") {
   const headers = { authorization: `Bearer ${key}`, "content-type": "application/json" };
   const body = JSON.stringify({ arguments: args });
   const answer = await fetch(`${node.base}/api/v1/servers/${server}/tools/${tool}/call`, { method: "POST", headers, body });
   return answer.status;
-}
-
-/** Leaves out what the browser says of responses with this status. */
-function ignore(page, status) {
-  page.complaints = page.complaints.filter((complaint) => !complaint.includes(String(status)));
 }
 
 test("a person is added and invited, and signs in without the pages of administrators", async () => {
@@ -56,7 +42,7 @@ test("a person is added and invited, and signs in without the pages of administr
   await adding.getByLabel("Name", { exact: true }).fill("ada");
   await enter(adding, "Groups", "sales");
   await adding.getByRole("button", { name: "Add", exact: true }).click();
-  await adding.getByText(/group `sales` does not exist/).waitFor();
+  await adding.getByText("group sales does not exist", { exact: true }).waitFor();
   ignore(page, 404);
   await adding.getByRole("button", { name: "Remove sales" }).click();
   await assertAccessibleInBothThemes(page, "the dialog to add a user");
@@ -399,7 +385,7 @@ test("a contractor gets only the wiki until Friday, in one dialog", async () => 
   await page.setViewportSize(DESKTOP);
   await adding.getByRole("button", { name: "Add", exact: true }).click();
   await page.getByRole("dialog", { name: "Invite kim" }).getByRole("button", { name: "Done" }).click();
-  await row(page, "kim").filter({ hasText: "May use only wiki" }).getByText(/^Ends .*23:59:59$/).waitFor();
+  await row(page, "kim").filter({ hasText: "May use only wiki" }).getByText(/^Expires .*23:59:59$/).waitFor();
   assert.equal(Date.parse((await node.get("/api/v1/users/kim")).expires_at), friday.setHours(23, 59, 59, 999));
   const { key } = await node.send("POST", "/api/v1/keys", { name: "laptop", role: "user", user: "kim" });
   assert.deepEqual(await callsOf(key), { wiki: 200, everything: 403 });

@@ -111,6 +111,27 @@ export async function act(within, name, action) {
   await within.getByRole("button", { name: action, exact: true }).click();
 }
 
+/** Enters several names into one field. */
+export async function enter(dialog, label, ...names) {
+  const field = dialog.getByLabel(label, { exact: true });
+  for (const name of names) {
+    await field.fill(name);
+    await field.press("Enter");
+  }
+}
+
+/** Waits until a change names this consequence, and confirms the change. */
+export async function confirmChange(page, consequence, action = "Save") {
+  const dialog = page.getByRole("dialog", { name: "Confirm the change" });
+  await dialog.getByRole("listitem").filter({ hasText: consequence }).first().waitFor();
+  await dialog.getByRole("button", { name: action, exact: true }).click();
+}
+
+/** Leaves out what the browser says of responses with this status. */
+export function ignore(page, status) {
+  page.complaints = page.complaints.filter((complaint) => !complaint.includes(String(status)));
+}
+
 export function assertNoComplaints(page, where) {
   assert.deepEqual(page.complaints, [], `${where}: the page complained`);
 }

@@ -8,6 +8,7 @@
     action,
     typed,
     danger = true,
+    disabled = false,
     onconfirm,
     onclose,
     children,
@@ -16,6 +17,7 @@
     action: string;
     typed?: string;
     danger?: boolean;
+    disabled?: boolean;
     onconfirm: () => Promise<void>;
     onclose: () => void;
     children: Snippet;
@@ -30,7 +32,7 @@
   }
 </script>
 
-<FormDialog {title} {onclose} {action} working="Working …" {danger} disabled={typed !== undefined && entered.trim() !== typed} onsubmit={confirm}>
+<FormDialog {title} {onclose} {action} working="Working …" {danger} disabled={disabled || (typed !== undefined && entered.trim() !== typed)} onsubmit={confirm}>
   <div class="space-y-2 text-sm leading-relaxed">{@render children()}</div>
   {#if typed !== undefined}
     <div>

@@ -1,6 +1,7 @@
 <script lang="ts">
   // A dialog with a form. It is busy while `onsubmit` runs, and shows what that throws. `other` is a second submit button.
   import type { Snippet } from "svelte";
+  import { wasAborted } from "$lib/api";
   import Dialog from "./Dialog.svelte";
   import Problem from "./Problem.svelte";
 
@@ -20,7 +21,7 @@
     try {
       await onsubmit(event.submitter?.getAttribute("name") === "other");
     } catch (reason) {
-      error = reason as Error;
+      if (!wasAborted(reason)) error = reason as Error;
     } finally {
       busy = false;
     }

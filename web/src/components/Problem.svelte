@@ -5,9 +5,11 @@
   import { ACCOUNT_NEEDED, serverOfAccount } from "$lib/accounts/needed";
   import { errorHref } from "$lib/manual/addresses";
   import { ProblemError } from "$lib/api";
+  import { plainMessage } from "$lib/messages";
   import { reveal } from "$lib/reveal";
   import { session } from "$lib/session.svelte";
   import ServerFailure from "./ServerFailure.svelte";
+  import WithCode from "./WithCode.svelte";
 
   let { error, what, server, again }: { error: Error; what?: string; server?: string; again?: () => void } = $props();
   const problem = $derived(error instanceof ProblemError ? error : null);
@@ -22,7 +24,7 @@
     {#if problem?.failure && server}
       <ServerFailure failure={problem.failure} {server} onchanged={again} />
     {:else}
-      <p class="break-words">{error.message}</p>
+      <p class="break-words"><WithCode text={plainMessage(error.message)} /></p>
     {/if}
     <p class="text-muted mt-1 flex flex-wrap gap-x-3 text-xs">
       {#if problem?.code}<a class="link" href={errorHref(problem.code)} target="_blank" rel="noreferrer">About error {problem.code}</a>{/if}

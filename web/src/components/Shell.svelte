@@ -19,6 +19,7 @@
   import WifiOff from "@lucide/svelte/icons/wifi-off";
   import Router, { router } from "svelte-spa-router";
   import { approvals } from "$lib/approvals/approvals.svelte";
+  import { questions } from "$lib/changes/questions.svelte";
   import { cluster } from "$lib/console/cluster.svelte";
   import { plural, shortId } from "$lib/format";
   import { live } from "$lib/live.svelte";
@@ -29,6 +30,7 @@
   import { type Theme, theme } from "$lib/theme.svelte";
   import { toasts } from "$lib/toasts.svelte";
   import { routes } from "../routes";
+  import ChangeQuestion from "./ChangeQuestion.svelte";
   import ChangesByOthers from "./ChangesByOthers.svelte";
   import GoTo from "./GoTo.svelte";
   import Loading from "./Loading.svelte";
@@ -93,6 +95,7 @@
 {#each remedyDialog.current ? [remedyDialog.current] : [] as dialog (dialog)}
   {#await import("../routes/registry/RemedyDialog.svelte") then { default: RemedyDialog }}<RemedyDialog {dialog} />{/await}
 {/each}
+{#each questions.open.slice(0, 1) as open (open)}<ChangeQuestion {open} />{/each}
 <a href="#main" class="btn btn-primary fixed top-2 left-2 z-50 -translate-y-20 focus:translate-y-0" onclick={skip}>Skip to content</a>
 <div class="grid h-full grid-cols-[minmax(0,1fr)] grid-rows-[minmax(0,1fr)_auto] md:grid-cols-[4.75rem_minmax(0,1fr)] md:grid-rows-[minmax(0,1fr)]">
   <header class="bg-surface border-line order-2 flex items-center border-t px-2 md:order-none md:flex-col md:border-t-0 md:border-r md:px-0 md:py-3">

@@ -17,7 +17,7 @@
 <section aria-label="Cluster status" class="bg-surface border-line text-muted flex min-h-10 shrink-0 flex-wrap items-center gap-x-4 border-b px-4 text-xs">
   {#if cluster.isOld}
     <OldData />
-  {:else if cluster.data}
+  {:else if cluster.data && !cluster.error}
     <span class="text-ink hidden font-mono font-semibold sm:inline" title="The node that serves this page">{cluster.self?.name}</span>
     <a href="#/console/nodes" class="hover:text-ink py-1 tabular-nums">nodes <b class={["font-semibold", nodesUp < cluster.nodes.length ? "text-bad" : "text-ok"]}>{nodesUp}</b>/{cluster.nodes.length}</a>
     {#if broken > 0}<a href="#/registry" class="text-bad py-1 font-medium hover:underline">{plural(broken, "server fails", "servers fail")}</a>{/if}

@@ -41,6 +41,13 @@ export function whenUnauthorized(listener: Listener): void {
   onUnauthorized = listener;
 }
 
+let onForbidden: Listener = () => {};
+
+/** Sets what runs when a request is refused, which may be due to a new role. */
+export function whenForbidden(listener: Listener): void {
+  onForbidden = listener;
+}
+
 /** These withdraw nothing, so a person who chats is not told each time that a node is down. */
 const EVERYDAY_ADDITIONS = ["/api/v1/login", "/api/v1/conversations", "/api/v1/documents", "/api/v1/screen"];
 
@@ -60,6 +67,12 @@ export function whenWarned(listener: (text: string) => void): void {
 
 export function get<T>(path: string, query?: Query, options?: CallOptions): Promise<T> {
   return call<T>("GET", withQuery(path, query), undefined, options);
+}
+/** An object with its ETag, for `If-Match`. */
+export async function getTagged<T>(path: string, options?: CallOptions): Promise<{ data: T; etag?: string }> {
+  const response = await request("GET", `/api/v1${path}`, undefined, options);
+  // A proxy that compresses the response marks the tag as weak.
+  return { data: (await response.json()) as T, etag: response.headers.get("etag")?.replace(/^W\//, "") };
 }
 export function post<T>(path: string, body: unknown = {}, options?: CallOptions): Promise<T> {
   return call<T>("POST", path, body, options);
@@ -89,7 +102,7 @@ export function withQuery(path: string, query?: Query): string {
   return text ? `${path}?${text}` : path;
 }
 
-async function call<T>(method: string, path: string, body: unknown, options?: CallOptions): Promise<T> {
+export async function call<T>(method: string, path: string, body: unknown, options?: CallOptions): Promise<T> {
   const response = await request(method, `/api/v1${path}`, body, options);
   if (response.status === 204) return undefined as T;
   const text = await response.text();
@@ -115,6 +128,7 @@ export async function request(method: string, path: string, body: unknown, optio
   }
   if (!response.ok) {
     if (response.status === 401 && path !== "/api/v1/login") onUnauthorized();
+    if (response.status === 403 && path !== "/api/v1/me") onForbidden();
     throw await problemOf(response);
   }
   const unconfirmed = response.headers.get("troupe-unconfirmed-nodes");
@@ -148,7 +162,11 @@ export async function problemOf(response: Response): Promise<ProblemError> {
   }
 }
 
-/** Whether the page itself cancelled the request. */
+export function isForbidden(error: unknown): boolean {
+  return error instanceof ProblemError && error.status === 403;
+}
+
+/** Whether the person or the page itself cancelled the request. */
 export function wasAborted(error: unknown): boolean {
   return error instanceof DOMException && error.name === "AbortError";
 }

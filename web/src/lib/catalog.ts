@@ -1,7 +1,7 @@
 // The API of catalogues.
-import { type CallOptions, del, get, path, post, put, withQuery } from "./api";
+import { type CallOptions, del, get, path, post, withQuery } from "./api";
 import { CLOSED, permissionsOf } from "./sandbox";
-import type { Catalog, CatalogEntry, CatalogEntryDetail, Install, InstallRequest, NewCatalog, OutdatedServer, Page, ServerDetail, Upgrade, UpgradeReport, VersionCheck } from "./types";
+import type { Catalog, CatalogEntry, CatalogEntryDetail, Install, InstallRequest, OutdatedServer, Page, ServerDetail, Upgrade, UpgradeReport, VersionCheck } from "./types";
 
 export const OFFICIAL_REGISTRY = "https://registry.modelcontextprotocol.io";
 export const BUILTIN_CATALOG = "builtin";
@@ -16,9 +16,7 @@ const entryPath = ({ name, ...query }: EntryChoice, tail = "") => withQuery(path
 
 export const catalogs = {
   list: (options?: CallOptions) => get<Catalog[]>("/catalogs", undefined, options),
-  add: (name: string, source: NewCatalog) => put<Catalog>(path`/catalogs/${name}`, source),
   refresh: (name: string) => post<Catalog>(path`/catalogs/${name}/refresh`),
-  remove: (name: string) => del<void>(path`/catalogs/${name}`),
   search: (search: string, cursor: string, options?: CallOptions) => get<Page<CatalogEntry>>("/catalog-entries", { search, cursor, limit: 30 }, options),
   entry: (choice: EntryChoice, options?: CallOptions) => get<CatalogEntryDetail>(entryPath(choice), undefined, options),
   install: (choice: EntryChoice, install: Install) => post<ServerDetail>(entryPath(choice, "/install"), install),

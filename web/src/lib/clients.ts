@@ -1,22 +1,31 @@
 // The configuration with which an MCP client reaches Troupe. Pure.
 
-export type Client = { name: string; /** Where the configuration goes. */ place: string; configuration: (base: string, key: string) => string };
+export type Client = {
+  name: string;
+  /** Where the configuration goes. */
+  place: string;
+  /** `url` is the MCP endpoint below the node's address `base`. */
+  configuration: (url: string, key: string, base: string) => string;
+  /** The configuration knows only the node's address, and thus reaches no virtual server. */
+  reachesOnlyAll?: boolean;
+};
 /** A client that runs at its vendor and signs in with OAuth. */
 export type HostedClient = { name: string; steps: string[] };
 
-const json = (servers: string, entry: (url: string) => object) => (base: string, key: string) =>
-  JSON.stringify({ [servers]: { troupe: { ...entry(`${base}/mcp`), headers: { Authorization: `Bearer ${key}` } } } }, null, 2);
+const json = (servers: string, entry: (url: string) => object) => (url: string, key: string) =>
+  JSON.stringify({ [servers]: { troupe: { ...entry(url), headers: { Authorization: `Bearer ${key}` } } } }, null, 2);
 const quoted = (word: string) => `'${word.replaceAll("'", "'\\''")}'`;
 const withCommand = (name: string, id: string): Client => ({
   name,
   place: "Run this command on the client's machine, where the program troupe must be installed",
-  configuration: (base, key) => `troupe client add ${id} --node ${quoted(base)} --key ${key}`,
+  configuration: (_, key, base) => `troupe client add ${id} --node ${quoted(base)} --key ${key}`,
+  reachesOnlyAll: true,
 });
 
 export const CLIENTS: [Client, ...Client[]] = [
-  { name: "Claude Code", place: "Run this command", configuration: (base, key) => `claude mcp add --transport http --scope user troupe ${quoted(`${base}/mcp`)} --header 'Authorization: Bearer ${key}'` },
+  { name: "Claude Code", place: "Run this command", configuration: (url, key) => `claude mcp add --transport http --scope user troupe ${quoted(url)} --header 'Authorization: Bearer ${key}'` },
   withCommand("Claude Desktop", "claude-desktop"),
-  { name: "Codex", place: "Add this to ~/.codex/config.toml", configuration: (base, key) => `[mcp_servers.troupe]\nurl = "${base}/mcp"\nhttp_headers = { Authorization = "Bearer ${key}" }` },
+  { name: "Codex", place: "Add this to ~/.codex/config.toml", configuration: (url, key) => `[mcp_servers.troupe]\nurl = "${url}"\nhttp_headers = { Authorization = "Bearer ${key}" }` },
   { name: "Cursor", place: "Add this to ~/.cursor/mcp.json", configuration: json("mcpServers", (url) => ({ url })) },
   { name: "Gemini CLI", place: "Add this to ~/.gemini/settings.json", configuration: json("mcpServers", (httpUrl) => ({ httpUrl })) },
   withCommand("GitHub Copilot", "copilot"),
@@ -26,8 +35,8 @@ export const CLIENTS: [Client, ...Client[]] = [
   { name: "VS Code", place: "Add this to the file that the command “MCP: Open User Configuration” opens", configuration: json("servers", (url) => ({ type: "http", url })) },
   { name: "Windsurf", place: "Add this to ~/.codeium/windsurf/mcp_config.json", configuration: json("mcpServers", (serverUrl) => ({ serverUrl })) },
   withCommand("Zed", "zed"),
-  { name: "Other MCP client", place: "Choose Streamable HTTP, with this URL and header", configuration: (base, key) => `${base}/mcp\nAuthorization: Bearer ${key}` },
-  { name: "OpenAI-style client", place: "Choose the model troupe, with these settings", configuration: (base, key) => `OPENAI_BASE_URL=${base}/v1\nOPENAI_API_KEY=${key}` },
+  { name: "Other MCP client", place: "Choose Streamable HTTP, with this URL and header", configuration: (url, key) => `${url}\nAuthorization: Bearer ${key}` },
+  { name: "OpenAI-style client", place: "Choose the model troupe, with these settings", configuration: (_, key, base) => `OPENAI_BASE_URL=${base}/v1\nOPENAI_API_KEY=${key}`, reachesOnlyAll: true },
 ];
 
 export const HOSTED_CLIENTS: HostedClient[] = [

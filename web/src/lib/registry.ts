@@ -1,32 +1,33 @@
 // The API of servers and secrets: paths and types in one place.
 import { here } from "./address";
-import { type CallOptions, del, get, patch, path, post, put, withQuery } from "./api";
+import { type CallOptions, get, path, post } from "./api";
+import { type ChangeRequest, write } from "./changes/write";
 import type { McpResource, Prompt, Tool } from "./mcp";
-import type { CallToolResponse, Era, HealthHistory, ImportReport, LogLine, McpGeneration, ServerLoginStarted, ServerLoginState, NewServer, Page, ServerDetail, SecretInfo, ServerMove, ServerPatch, ServerPlacement, ServerSummary, Sharing, StartProgress, StartStep, TestReport } from "./types";
+import type { CallToolResponse, Era, FormerDefinition, HealthHistory, LogLine, McpGeneration, ServerLoginStarted, ServerLoginState, NewServer, Page, ServerDetail, SecretInfo, ServerMove, ServerPatch, ServerPlacement, ServerSummary, Sharing, StartProgress, StartStep, TestReport } from "./types";
 
 export type ServerListQuery = { search?: string; status?: string; failing?: string; sort?: string; limit?: number; cursor?: string };
 
 /** Only ends a hang: the node has its own start timeout. */
-const START_MS_MAX = 3_600_000;
+export const START_MS_MAX = 3_600_000;
+
+/** The node takes back a command or URL with which a working server does not start. */
+export function checkedPatch(name: string, body: ServerPatch): ChangeRequest {
+  return { method: "PATCH", path: path`/servers/${name}`, query: { wait_ms: START_MS_MAX }, body };
+}
 
 export const registry = {
   list: (query: ServerListQuery, options?: CallOptions) => get<Page<ServerSummary>>("/servers", query, options),
   detail: (name: string, options?: CallOptions) => get<ServerDetail>(path`/servers/${name}`, undefined, options),
   add: (server: NewServer) => post<ServerDetail>("/servers", server),
-  change: (name: string, change: ServerPatch) => patch<ServerDetail>(path`/servers/${name}`, change),
-  /** As `change`, but the node takes back a command or URL with which a working server does not start. */
-  changeChecked: (name: string, change: ServerPatch) => patch<ServerDetail>(withQuery(path`/servers/${name}`, { wait_ms: START_MS_MAX }), change),
-  remove: (name: string) => del<void>(path`/servers/${name}`),
+  former: (name: string, options?: CallOptions) => get<FormerDefinition | null>(path`/servers/${name}/former`, undefined, options),
   move: (name: string, move: ServerMove) => post<ServerPlacement>(path`/servers/${name}/move`, move),
   test: (server: NewServer, options?: CallOptions) => post<TestReport>("/servers/test", server, options),
   probe: (name: string) => post<unknown>(path`/servers/${name}/probe`),
   login: (name: string, options?: CallOptions) => get<ServerLoginState>(path`/servers/${name}/oauth`, undefined, options),
   logIn: (name: string) => post<ServerLoginStarted>(path`/servers/${name}/oauth/start`, { origin: here("/") }),
-  /** Imports servers from the text of a file, whose format the node recognises. A dry run changes nothing. Changes are checked as in `changeChecked`. */
-  importFrom: (content: string, sandbox: boolean, dry_run = false, replace: string[] = []) =>
-    post<ImportReport>(withQuery("/servers/import", { wait_ms: replace.length > 0 ? START_MS_MAX : undefined }), { content, dry_run, replace, ...(sandbox && { sandbox }) }),
-  enable: (name: string) => patch<ServerDetail>(path`/servers/${name}`, { enabled: true }),
-  setSecret: (name: string, value: string) => put<SecretInfo>(path`/secrets/${name}`, { value }),
+  change: (name: string, action: string, body: ServerPatch) => write<ServerDetail>({ subject: `server ${name}`, action, request: { method: "PATCH", path: path`/servers/${name}`, body } }),
+  setSecret: (name: string, value: string, isNew = false) =>
+    write<SecretInfo>({ subject: `secret ${name}`, request: { method: "PUT", path: path`/secrets/${name}`, body: { value } }, isNew, preview: false }),
   tools: async (name: string, options?: CallOptions) => itemsOf<Tool>(await get(path`/servers/${name}/tools`, undefined, options), "tools"),
   resources: async (name: string, options?: CallOptions) => itemsOf<McpResource>(await get(path`/servers/${name}/resources`, undefined, options), "resources"),
   prompts: async (name: string, options?: CallOptions) => itemsOf<Prompt>(await get(path`/servers/${name}/prompts`, undefined, options), "prompts"),

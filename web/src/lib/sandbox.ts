@@ -5,6 +5,7 @@ export type Kind = "read" | "write" | "host";
 export type Permission = { kind: Kind; value: string };
 /** `permissions` has one path or host in each line. */
 export type ProcessForm = { isSandboxed: boolean; permissions: Record<Kind, string>; idleMinutes: number | null };
+export type PermissionLists = Record<(typeof LISTS)[Kind], string[]>;
 
 const LISTS = { read: "allow_read", write: "allow_write", host: "allow_hosts" } as const;
 const KINDS = Object.keys(LISTS) as Kind[];
@@ -17,18 +18,28 @@ export function permissionsOf(sandbox: Sandbox): Permission[] {
   return KINDS.flatMap((kind) => (sandbox[LISTS[kind]] ?? []).map((value) => ({ kind, value })));
 }
 
+export function permissionListsOf({ allow_read = [], allow_write = [], allow_hosts = [] }: Sandbox): PermissionLists {
+  return { allow_read, allow_write, allow_hosts };
+}
+
 export function processFormOf(sandbox?: Sandbox | null, idleStopMs?: number | null): ProcessForm {
   const text = (kind: Kind) => sandbox?.[LISTS[kind]]?.join("\n") ?? "";
   return { isSandboxed: sandbox != null, permissions: { read: text("read"), write: text("write"), host: text("host") }, idleMinutes: idleStopMs ? idleStopMs / MINUTE_MS : null };
 }
 
+const lines = (text: string) => text.split("\n").map((line) => line.trim()).filter(Boolean);
+
+export function processFields({ isSandboxed, permissions, idleMinutes }: ProcessForm): { sandbox: PermissionLists | null; idle_stop_ms: number } {
+  const sandbox = { allow_read: lines(permissions.read), allow_write: lines(permissions.write), allow_hosts: lines(permissions.host) };
+  return { sandbox: isSandboxed ? sandbox : null, idle_stop_ms: Math.round((idleMinutes ?? 0) * MINUTE_MS) };
+}
+
 /** The fields of a request that turn the settings of `before` into those of `form`. */
 export function processChange(form: ProcessForm, before: ProcessForm): { sandbox?: SandboxChange; idle_stop_ms?: number } {
-  const lines = (text: string) => text.split("\n").map((line) => line.trim()).filter(Boolean);
   const isSame = form.isSandboxed === before.isSandboxed && KINDS.every((kind) => form.permissions[kind] === before.permissions[kind]);
-  const allowed = Object.fromEntries(KINDS.map((kind) => [LISTS[kind], lines(form.permissions[kind])]));
-  const sandbox = form.isSandboxed ? { ...allowed, disallow: [...new Set(KINDS.flatMap((kind) => lines(before.permissions[kind])))] } : { enabled: false };
-  return { ...(!isSame && { sandbox }), ...(form.idleMinutes !== before.idleMinutes && { idle_stop_ms: Math.round((form.idleMinutes ?? 0) * MINUTE_MS) }) };
+  const allowed = processFields(form).sandbox;
+  const sandbox = allowed ? { ...allowed, disallow: [...new Set(KINDS.flatMap((kind) => lines(before.permissions[kind])))] } : { enabled: false };
+  return { ...(!isSame && { sandbox }), ...(form.idleMinutes !== before.idleMinutes && { idle_stop_ms: processFields(form).idle_stop_ms }) };
 }
 
 export function allowing({ kind, value }: Permission): SandboxChange {

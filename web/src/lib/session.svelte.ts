@@ -1,8 +1,9 @@
 // The signed-in person. The credential is an HttpOnly cookie, which scripts cannot read.
 import { here } from "./address";
-import { get, post, ProblemError, whenUnauthorized } from "./api";
+import { get, post, ProblemError, whenForbidden, whenUnauthorized } from "./api";
 import { forgetAllDrafts } from "./chat/drafts";
 import { live } from "./live.svelte";
+import { toasts } from "./toasts.svelte";
 import type { Me, Role } from "./types";
 
 const RANK: Record<Role, number> = { user: 0, operator: 1, admin: 2 };
@@ -23,6 +24,14 @@ class Session {
     } finally {
       this.known = true;
     }
+  }
+
+  /** Follows a change of the role. An unchanged `me` must stay, or pages would repeat the request that was refused. */
+  async checkRole(): Promise<void> {
+    const me = await get<Me>("/me").catch(() => null);
+    if (!me || !this.me || me.name !== this.me.name || me.role === this.me.role) return;
+    this.me = me;
+    toasts.failed("Your role has changed", `you now have the role ${me.role}.`);
   }
 
   async login(credential: { code: string } | { key: string }): Promise<void> {
@@ -107,3 +116,4 @@ export const askedFor = {
 
 export const session = new Session();
 whenUnauthorized(() => session.end());
+whenForbidden(() => void session.checkRole());

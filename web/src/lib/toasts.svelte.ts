@@ -1,5 +1,6 @@
 // Short notices that disappear by themselves.
-import { ProblemError, whenUnconfirmed, whenWarned } from "./api";
+import { ProblemError, wasAborted, whenUnconfirmed, whenWarned } from "./api";
+import { plainMessage, plainWarning } from "./messages";
 
 export type Toast = { id: number; tone: "ok" | "bad"; text: string; code?: string };
 
@@ -15,9 +16,10 @@ class Toasts {
   }
 
   failed(what: string, error: unknown): void {
+    if (wasAborted(error)) return;
     const reason = error instanceof Error ? error.message : String(error);
     const code = error instanceof ProblemError ? error.code : undefined;
-    this.#add({ tone: "bad", text: `${what}: ${reason}`, code });
+    this.#add({ tone: "bad", text: `${what}: ${plainMessage(reason)}`, code });
   }
 
   dismiss(id: number): void {
@@ -32,7 +34,7 @@ class Toasts {
 }
 
 export const toasts = new Toasts();
-whenWarned((text) => toasts.failed("Saved, with a warning", text));
+whenWarned((text) => toasts.failed("Saved, with a warning", plainWarning(text)));
 whenUnconfirmed((nodes) =>
   toasts.failed(`Not confirmed by ${nodes}`, "the change is saved, and applies there after the next connection to the cluster."),
 );

@@ -62,6 +62,7 @@ const BY_STATUS: Record<string, Tone> = {
   testing: "probe",
   connecting: "probe",
   connected: "ok",
+  untested: "warn",
   rejected: "bad",
   loading: "probe",
   reading: "probe",

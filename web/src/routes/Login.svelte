@@ -5,6 +5,7 @@
   import { redirect } from "$lib/redirect";
   import { askedFor, CONSENT, session } from "$lib/session.svelte";
   import { namesOf } from "$lib/sign-in";
+  import { toasts } from "$lib/toasts.svelte";
   import type { LoginOptions } from "$lib/types";
   import Loading from "../components/Loading.svelte";
   import Logo from "../components/Logo.svelte";
@@ -50,7 +51,9 @@
       await leave();
     } catch (reason) {
       error = reason as Error;
-      if (session.me) await leave();
+      if (!session.me) return;
+      toasts.failed(`The login link did not work, and you are still signed in as ${session.me.user ?? session.me.name}`, reason);
+      await leave();
     } finally {
       busy = false;
     }

@@ -1,5 +1,5 @@
 // The API of users, groups, keys, access rules, limits and call records: paths and types in one place.
-import { type CallOptions, del, get, patch, path, post, put, withQuery } from "../api";
+import { type CallOptions, del, get, path, post } from "../api";
 import type {
   AccessChange,
   AccessDefault,
@@ -10,16 +10,11 @@ import type {
   AccessRule,
   CallerLimit,
   CreatedKey,
-  Group,
   KeyInfo,
   KeyRevocation,
-  Limit,
-  LimitDefinition,
   ListedGroup,
   ListedLimit,
   ListedUser,
-  NewAccessRule,
-  NewGroup,
   NewKey,
   NewKeyRevocation,
   NewUser,
@@ -27,9 +22,7 @@ import type {
   ServerCallers,
   User,
   UserInvitation,
-  UserPatch,
 } from "../types";
-import { type ChosenServers, differsFrom, listRule } from "./server-lists";
 
 /** Items on the largest page of the API. */
 const PAGE_ITEMS_MAX = 500;
@@ -52,8 +45,6 @@ export const users = {
   list: (options?: CallOptions) => readAll<ListedUser>("/users", options),
   read: (name: string, options?: CallOptions) => get<ListedUser>(path`/users/${name}`, undefined, options),
   add: (user: NewUser) => post<User>("/users", user),
-  change: (name: string, change: UserPatch) => patch<User>(path`/users/${name}`, change),
-  remove: (name: string) => del<void>(path`/users/${name}`),
   /** Makes the account that is a user of its own part of another user. */
   link: (name: string, account: string) => post<User>(path`/users/${name}/accounts`, { account }),
   unlink: (name: string, account: string) => del<User>(path`/users/${name}/accounts/${account}`),
@@ -62,31 +53,17 @@ export const users = {
 
 export const groups = {
   list: (options?: CallOptions) => readAll<ListedGroup>("/groups", options),
-  /** Creates or changes a group. */
-  put: (group: NewGroup) => post<Group>("/groups", group),
-  remove: (name: string) => del<void>(path`/groups/${name}`),
 };
 
 export const keys = {
   list: (options?: CallOptions) => readAll<KeyInfo>("/keys", options),
   add: (key: NewKey) => post<CreatedKey>("/keys", key),
   rotate: (id: string, overlap_ms: number) => post<CreatedKey>(path`/keys/${id}/rotate`, { overlap_ms }),
-  revoke: (id: string, keep_descendants?: boolean) => del<void>(withQuery(path`/keys/${id}`, { keep_descendants })),
   revokeWithDescendants: (revocation: NewKeyRevocation, options?: CallOptions) => post<KeyRevocation>("/key-revocations", revocation, options),
 };
 
 export const accessRules = {
   list: (options?: CallOptions) => readAll<AccessRule>("/access/rules", options),
-  /** `shownWarnings` are those of a preview that the page shows. */
-  add: (rule: NewAccessRule, shownWarnings: readonly string[]) => post<AccessRule>("/access/rules", rule, { shownWarnings }),
-  remove: (id: string) => del<void>(path`/access/rules/${id}`),
-  /** Leaves a user or group the chosen servers. `stored` is its list so far; returns the list from now on. */
-  async setServerList(caller: string, chosen: ChosenServers, stored: AccessRule | undefined, shownWarnings: readonly string[]): Promise<AccessRule | undefined> {
-    if (!differsFrom(stored, chosen)) return stored;
-    if (chosen) return accessRules.add(listRule(caller, chosen, stored), shownWarnings);
-    if (stored) await accessRules.remove(stored.id);
-    return undefined;
-  },
   /** Who may use a server, or `virtual/NAME`. */
   callers: (server: string, options?: CallOptions) => get<ServerCallers>("/access/callers", { server }, options),
   explain: (question: AccessQuestion) => post<AccessExplanation>("/access/explain", question),
@@ -95,14 +72,10 @@ export const accessRules = {
   /** What each group may use; with a caller, what this user or key may use. */
   matrix: (caller: string | undefined, options?: CallOptions) => get<AccessMatrix>("/access/matrix", { caller }, options),
   readDefault: (options?: CallOptions) => get<AccessDefault>("/access/default", {}, options),
-  setDefault: (closed: boolean) => put<AccessDefault>("/access/default", { closed, admins: closed }),
 };
 
 export const limits = {
   list: (options?: CallOptions) => readAll<ListedLimit>("/limits", options),
   /** The limits that apply to a user; without one, to the caller. */
   usage: (user: string | undefined, options?: CallOptions) => readAll<CallerLimit>(user === undefined ? "/me/limits" : path`/users/${user}/limits`, options),
-  /** Creates a limit, or replaces the one with this name. */
-  put: (name: string, definition: LimitDefinition) => put<Limit>(path`/limits/${name}`, definition),
-  remove: (name: string) => del<void>(path`/limits/${name}`),
 };

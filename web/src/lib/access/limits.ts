@@ -1,6 +1,6 @@
 // Limits as text and as the rows of a form. Pure.
 import { count, plural } from "../format";
-import type { LimitDefinition, LimitPeriod, LimitShare, ListedLimit } from "../types";
+import type { Limit, LimitDefinition, LimitPeriod, LimitShare, ListedLimit } from "../types";
 
 export type LimitKind = "calls" | "calls_at_once" | "cost" | "tokens" | "model_cost";
 export type Price = { id: number; tool: string; price: number | null };
@@ -31,7 +31,7 @@ export function newPrice(): Price {
   return { id: nextId++, tool: "", price: null };
 }
 
-export function draftOf(limit?: ListedLimit): LimitDraft {
+export function draftOf(limit?: Limit): LimitDraft {
   const definition = limit?.definition ?? {};
   return {
     name: limit?.name ?? "",

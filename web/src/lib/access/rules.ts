@@ -88,6 +88,14 @@ export function readText({ server, tool }: EarlierRead): string {
   return server === "troupe" ? "a document or the screen" : `data from ${server}`;
 }
 
+/** What a form can change of a rule. Empty fields are left out, so that equal rules have equal fields. */
+export function ruleFields(rule: NewAccessRule): NewAccessRule {
+  const { effect, callers, servers, except_servers, tools, annotations, approvers, in_person, after, expires_at } = rule;
+  const optional = Object.entries({ tools, annotations, approvers, in_person, after, condition: rule.condition?.trim(), note: rule.note?.trim(), expires_at });
+  const filled = optional.filter(([, value]) => (Array.isArray(value) ? value.length > 0 : value));
+  return { effect, callers, servers, ...(except_servers && { except_servers }), ...Object.fromEntries(filled) };
+}
+
 /** A time as the value of a `datetime-local` field. */
 export function localTime(time: string | null | undefined): string {
   if (time == null) return "";

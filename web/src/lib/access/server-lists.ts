@@ -9,9 +9,14 @@ export type ChosenServers = string[] | null;
 
 const isInForce = ({ expires_at }: AccessRule) => expires_at == null || Date.parse(expires_at) > Date.now();
 
-/** The list that a new one for this caller replaces: the oldest that names nobody else. A list that has ended counts as none. */
+/** The list that a new one for this caller replaces: the oldest that names nobody else. */
+export function storedList(rules: readonly AccessRule[], caller: string): AccessRule | undefined {
+  return rules.find((rule) => rule.except_servers && rule.callers.every((named) => named === caller));
+}
+
+/** The same, but a list that has expired counts as none. */
 export function ownList(rules: readonly AccessRule[], caller: string): AccessRule | undefined {
-  const list = rules.find((rule) => rule.except_servers && rule.callers.every((named) => named === caller));
+  const list = storedList(rules, caller);
   return list && isInForce(list) ? list : undefined;
 }
 

@@ -1,6 +1,7 @@
 // Sharing the servers that were just added.
+import { write } from "../changes/write";
 import { toasts } from "../toasts.svelte";
-import { accessRules, groups, keys, users } from "./api";
+import { groups, keys, users } from "./api";
 import type { Known } from "./known";
 import { bareNameProblem, callersOf, withPrefixes } from "./rules";
 
@@ -36,6 +37,7 @@ export async function checkShare(names: readonly string[]): Promise<string[]> {
 export async function shareServers(servers: readonly string[], callers: string[]): Promise<void> {
   if (callers.length === 0) return;
   for (const server of servers) {
-    await accessRules.add({ effect: "allow", callers, servers: [server] }, []).catch((problem) => toasts.failed(`${server} is not shared`, problem));
+    const request = { method: "POST", path: "/access/rules", body: { effect: "allow", callers, servers: [server] } } as const;
+    await write({ subject: `server ${server}`, request, preview: false }).catch((problem) => toasts.failed(`${server} is not shared`, problem));
   }
 }

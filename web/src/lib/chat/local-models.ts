@@ -1,5 +1,6 @@
 // The language models on the node's machine: finding them, and connecting one.
-import { get, post, ProblemError } from "$lib/api";
+import { get, ProblemError } from "$lib/api";
+import { write } from "$lib/changes/write";
 import type { ClusterStatus, ConnectLanguageModel, LanguageModelStatus, LocalModelServer } from "$lib/types";
 
 const TRIAL_POLL_MS = 2_000;
@@ -20,7 +21,7 @@ export async function findLocalModels(signal: AbortSignal): Promise<LocalModels>
 
 /** Returns when the node has tested and connected the model. `signal` ends the wait, but not the test. */
 export async function connectModel(wanted: ConnectLanguageModel, signal: AbortSignal): Promise<void> {
-  let { trial } = await post<LanguageModelStatus>("/language-models", wanted);
+  let { trial } = await write<LanguageModelStatus>({ subject: "model", request: { method: "POST", path: "/language-models", body: wanted }, isNew: true, preview: false });
   while (trial) {
     if (trial.problem) throw new ProblemError(trial.problem.status, trial.problem.detail, trial.problem.code);
     await new Promise((resolve) => setTimeout(resolve, TRIAL_POLL_MS));

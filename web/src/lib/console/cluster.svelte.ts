@@ -1,5 +1,5 @@
 // The nodes, servers and warnings of the whole cluster. The status strip keeps them up to date for every page of an operator.
-import { get } from "$lib/api";
+import { get, isForbidden } from "$lib/api";
 import { now } from "$lib/clock.svelte";
 import { poll } from "$lib/poll";
 import { statusOf } from "$lib/registry";
@@ -21,7 +21,7 @@ class Cluster extends Resource<Overview> {
   readonly warnings = $derived((this.data?.warnings ?? []).filter(({ severity, code }) => severity !== "info" || code === "suspended"));
   /** Notes about calls: mistakes of clients, and remedies that wait for the next call. */
   readonly notes = $derived((this.data?.warnings ?? []).filter(({ severity, id }) => severity === "info" && id));
-  readonly isOld = $derived(this.data !== undefined && (this.error !== null || now() - this.loadedAt > OLD_FROM_MS));
+  readonly isOld = $derived(this.data !== undefined && !isForbidden(this.error) && (this.error !== null || now() - this.loadedAt > OLD_FROM_MS));
 
   read = (): void => {
     void this.load(async (signal) => {

@@ -1,13 +1,10 @@
 // The API of guards and of tools whose definition has changed.
 import { readAll } from "../access/api";
-import { type CallOptions, del, path, post, put } from "../api";
-import type { Guard, GuardDefinition, SecretInfo, ToolAcceptance, ToolChange } from "../types";
+import { type CallOptions, path, post } from "../api";
+import type { Guard, SecretInfo, ToolAcceptance, ToolChange } from "../types";
 
 export const guards = {
   list: (options?: CallOptions) => readAll<Guard>("/guards", options),
-  /** Creates a guard, or replaces the one with this name. */
-  put: (name: string, definition: GuardDefinition) => put<Guard>(path`/guards/${name}`, definition),
-  remove: (name: string) => del<void>(path`/guards/${name}`),
   /** The names of all secrets, for the signatures of webhooks. */
   secrets: async (options?: CallOptions) => (await readAll<SecretInfo>("/secrets", options)).map(({ name }) => name),
 };

@@ -25,6 +25,11 @@ export function changeOf(pairs: Pair[]): Record<string, string | null> | undefin
   return changed.length === 0 ? undefined : Object.fromEntries(changed.map((pair) => [pair.name.trim(), pair.removed ? null : pair.value]));
 }
 
+/** The saved values with the changes of the rows. */
+export function withChanges(saved: Record<string, string>, pairs: Pair[]): Record<string, string> {
+  return Object.fromEntries(Object.entries({ ...saved, ...changeOf(pairs) }).filter((entry): entry is [string, string] => entry[1] !== null));
+}
+
 /** Adds a bearer token, which may have been pasted with its scheme. */
 export function withToken(headers: Record<string, string> | undefined, token: string): Record<string, string> | undefined {
   const bare = token.trim().replace(/^bearer\s+/i, "");

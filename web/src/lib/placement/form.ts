@@ -1,4 +1,5 @@
 // The form of the settings that say on which nodes a process may run, and with how much memory. Pure.
+import { changedFields } from "../changes/merge";
 import type { Operation } from "../types";
 
 type Settings = Pick<Operation, "on" | "stateless" | "only_caches" | "replicas" | "memory_bytes_max">;
@@ -10,17 +11,13 @@ export function placementFormOf({ on, stateless = false, only_caches = false, re
   return { on: on ?? "", stateless, onlyCaches: only_caches, replicas: replicas ?? null, memoryMb: memory_bytes_max ? memory_bytes_max / MB : null };
 }
 
+/** As in a patch, 0 and the empty text stand for the default. */
+export function placementFields({ on, stateless, onlyCaches, replicas, memoryMb }: PlacementForm) {
+  // The field for replicas is hidden unless the server is stateless.
+  return { on: on.trim(), stateless, only_caches: onlyCaches, replicas: stateless ? (replicas ?? 1) : 1, memory_bytes_max: Math.round((memoryMb ?? 0) * MB) };
+}
+
 /** The fields of a request that turn the saved settings into those of `form`. */
 export function placementChange(form: PlacementForm, saved: Settings = {}): Settings {
-  const on = form.on.trim();
-  // The field is hidden unless the server is stateless.
-  const replicas = form.stateless ? (form.replicas ?? 1) : 1;
-  const memoryBytes = Math.round((form.memoryMb ?? 0) * MB);
-  return {
-    ...(on !== (saved.on ?? "") && { on }),
-    ...(form.stateless !== (saved.stateless ?? false) && { stateless: form.stateless }),
-    ...(form.onlyCaches !== (saved.only_caches ?? false) && { only_caches: form.onlyCaches }),
-    ...(replicas !== (saved.replicas ?? 1) && { replicas }),
-    ...(memoryBytes !== (saved.memory_bytes_max ?? 0) && { memory_bytes_max: memoryBytes }),
-  };
+  return changedFields(placementFields(placementFormOf(saved)), placementFields(form));
 }

@@ -20,7 +20,7 @@ const full: VirtualDefinition = {
 function known(draft: Draft): Draft {
   return { ...draft, items: draft.items.map((item) => ({ ...item, own })) };
 }
-const texts = (draft: Draft) => issuesOfDraft(draft, new Set()).map((issue) => `${issue.at}: ${issue.text}`);
+const texts = (draft: Draft) => issuesOfDraft(draft).map((issue) => `${issue.at}: ${issue.text}`);
 
 describe("a virtual server as a form", () => {
   it("comes back as it was", () => {
@@ -60,7 +60,6 @@ describe("a virtual server as a form", () => {
     expect(texts(emptyDraft())).toEqual(["name: Use at most 63 lower-case letters, digits, dots, underscores and hyphens. Begin with a letter or digit.", "items: add at least one tool, resource or prompt"]);
     const twice = draftOf("desk", { items: [{ server: "a", name: "x" }, { server: "b", name: "x" }, { kind: "prompt", server: "a", name: "x" }] });
     expect(texts(twice)).toEqual(["as: another tool is also named x: rename one of the two"]);
-    expect(issuesOfDraft(draftOf("desk", full), new Set(["desk"]))[0]?.text).toMatch(/already/);
     expect(texts(draftOf("desk", { items: [{ server: "a", name: "x", as: "a b", timeout_ms: 0 }] }))).toHaveLength(2);
   });
 
@@ -78,6 +77,6 @@ describe("whole servers", () => {
     const definition: VirtualDefinition = { items: [{ server: "tickets", name: "*" }, { kind: "tool", server: "wiki", name: "*" }] };
     const draft = draftOf("desk", definition);
     expect(definitionOf(draft)).toEqual(definition);
-    expect(issuesOfDraft(draft, new Set())).toEqual([]);
+    expect(issuesOfDraft(draft)).toEqual([]);
   });
 });

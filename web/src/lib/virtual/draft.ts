@@ -1,7 +1,7 @@
 // A virtual server while it is being edited: as a form has it, as the API takes it, and what is wrong with it. Pure.
 import { SERVER_NAME, SERVER_NAME_RULE } from "../import/name";
 import { type Field, fieldOf, initialValue, issuesOf } from "../schema/field";
-import type { VirtualDefinition, VirtualItem, VirtualKind } from "../types";
+import type { VirtualDefinition, VirtualDetail, VirtualItem, VirtualKind } from "../types";
 
 /** What a server itself says of a thing. */
 export type Own = { title: string | null; description: string; schema: unknown };
@@ -87,6 +87,20 @@ export function isEverything(item: VirtualItem): boolean {
   return item.name === WHOLE && item.kind === undefined;
 }
 
+/** The node counts all items, but a missing server offers nothing. */
+export function countsWithout({ definition }: VirtualDetail, missing: readonly string[]) {
+  const offered = definition.items.filter(({ server }) => !missing.includes(server));
+  const count = (...kinds: VirtualKind[]) => offered.filter((item) => isEverything(item) || kinds.includes(item.kind ?? "tool")).length;
+  return { tools_count: count("tool"), resources_count: count("resource", "resource_template"), prompts_count: count("prompt") };
+}
+
+/** The node counts all items, but a missing server offers nothing. */
+export function countsWithout({ definition }: VirtualDetail, missing: readonly string[]) {
+  const offered = definition.items.filter(({ server }) => !missing.includes(server));
+  const count = (...kinds: VirtualKind[]) => offered.filter((item) => isEverything(item) || kinds.includes(item.kind ?? "tool")).length;
+  return { tools_count: count("tool"), resources_count: count("resource", "resource_template"), prompts_count: count("prompt") };
+}
+
 export function exposedName(item: { name: string; as?: string | null }): string {
   return item.as?.trim() || item.name;
 }
@@ -113,6 +127,11 @@ export function definitionOf(draft: Draft): VirtualDefinition {
   return { ...filled({ title, description, instructions }), items: draft.items.map(definedItem) };
 }
 
+/** Clients know an item by its name, so an item under another name is another item. */
+export function keyOfItem({ kind = "tool", server, name, as }: VirtualItem): string {
+  return `${KINDS[kind].one} ${name} of ${server}${as ? ` as ${as}` : ""}`;
+}
+
 function definedItem(item: DraftItem): VirtualItem {
   const settings = Object.entries(item.settings);
   const fixed = settings.filter(([, { use }]) => use === "fixed").map(([name, { value }]) => [name, value]);
@@ -135,11 +154,10 @@ function filled<T extends Record<string, string>>(texts: T): Partial<T> {
 }
 
 /** Problems of a draft that the page can detect. The node makes the final check. */
-export function issuesOfDraft(draft: Draft, takenNames: ReadonlySet<string>): DraftIssue[] {
+export function issuesOfDraft(draft: Draft): DraftIssue[] {
   const issues: DraftIssue[] = [];
   const wrong = (at: string, text: string, item: number | null = null) => issues.push({ item, at, text });
   if (!SERVER_NAME.test(draft.name)) wrong("name", SERVER_NAME_RULE);
-  else if (takenNames.has(draft.name)) wrong("name", `The name ${draft.name} is already in use.`);
   if (draft.items.length === 0) wrong("items", "add at least one tool, resource or prompt");
   if (draft.items.length > ITEMS_MAX) wrong("items", `must have at most ${ITEMS_MAX} items`);
 

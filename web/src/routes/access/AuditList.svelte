@@ -2,11 +2,13 @@
   import ScrollText from "@lucide/svelte/icons/scroll-text";
   import { get } from "$lib/api";
   import { moment } from "$lib/format";
+  import { param, setParams } from "$lib/query";
   import { Resource } from "$lib/resource.svelte";
   import { session } from "$lib/session.svelte";
   import { toasts } from "$lib/toasts.svelte";
   import type { AuditEvent, AuditVerification, Page } from "$lib/types";
   import Empty from "../../components/Empty.svelte";
+  import FieldChanges from "../../components/FieldChanges.svelte";
   import Loading from "../../components/Loading.svelte";
   import Problem from "../../components/Problem.svelte";
   import Search from "../../components/Search.svelte";
@@ -15,15 +17,14 @@
 
   const PAGE_SIZE = 100;
   const SEARCH_PAUSE_MS = 250;
-  /** Troupe sets these by itself. Exports have them. */
-  const INTERNAL_FIELD = /(^|\.)(has_agent_defaults|has_personal_default|sharing_chosen|stays_with_files)$/;
   const audit = new Resource<Page<AuditEvent>>();
   const check = new Resource<AuditVerification>();
   let subject = $state("");
+  let principal = $state("");
   let person = $state("");
   let since = $state("");
   let until = $state("");
-  const filter = $derived({ subject: subject.trim(), person: person.trim(), since: instant(since), until: instant(until) });
+  const filter = $derived({ object: param("object"), subject: subject.trim(), principal: principal.trim(), person: person.trim(), since: instant(since), until: instant(until) });
   const isFiltered = $derived(Object.values(filter).some((value) => value !== ""));
   let loadingMore = $state(false);
   let showsOwnReads = $state(false);
@@ -81,10 +82,12 @@
   </div>
   <div class="flex flex-wrap items-center gap-3 px-4 py-3">
     <Search bind:value={subject} label="Filter by target" class="w-56" />
+    <Search bind:value={principal} label="Name of the acting user or key" class="w-56" />
     <Search bind:value={person} label="Name of the affected user" class="w-56" />
     <label class="flex items-center gap-2 text-xs">From <input type="datetime-local" class="field" bind:value={since} /></label>
     <label class="flex items-center gap-2 text-xs">Until <input type="datetime-local" class="field" bind:value={until} /></label>
     <label class="flex items-center gap-2 text-xs"><input type="checkbox" bind:checked={showsOwnReads} />Show my own reads</label>
+    {#if filter.object}<p class="flex items-center gap-2 text-xs wrap-anywhere">Only {filter.object}<button type="button" class="btn btn-small" onclick={() => setParams({ object: "" })}>Show all objects</button></p>{/if}
   </div>
   {#if audit.error}
     <div class="p-4"><Problem error={audit.error} again={() => read(filter)} /></div>
@@ -105,9 +108,7 @@
             <td class="whitespace-nowrap">{event.person?.name ?? ""}</td>
             <td><StatusBadge status={event.outcome} /></td>
             <td class="text-muted text-xs">
-              {#each event.changes?.filter(({ field }) => !INTERNAL_FIELD.test(field)) ?? [] as change, index (index)}
-                <div class="font-mono break-all">{change.field}: {change.from ?? "–"} → {change.to ?? "–"}</div>
-              {/each}
+              <FieldChanges changes={event.changes} />
               {event.detail ?? ""}
               {#if event.correlation_id}<a class="link" href="#/console/traces/{event.correlation_id}">View trace</a>{/if}
             </td>

@@ -4,6 +4,7 @@
   import { clientHref } from "$lib/console/addresses";
   import { isStandIn, nameText } from "$lib/console/names";
   import { moment } from "$lib/format";
+  import { plainMessage } from "$lib/messages";
   import { polled } from "$lib/polled.svelte";
   import { session } from "$lib/session.svelte";
   import type { ClientSummary } from "$lib/types";
@@ -13,6 +14,7 @@
   import Attention from "../console/Attention.svelte";
   import CallList from "../console/calls/CallList.svelte";
   import ClientTotals from "./ClientTotals.svelte";
+  import HistoryDialog from "./HistoryDialog.svelte";
   import KeyList from "./KeyList.svelte";
   import LimitUsageList from "./LimitUsageList.svelte";
   import Matrix from "./Matrix.svelte";
@@ -29,6 +31,7 @@
   });
   const summary = polled(10_000, (signal) => get<ClientSummary>(path`/users/${asked}/summary`, undefined, { signal }));
   const name = $derived(nameText(summary.data?.name ?? asked, "client"));
+  let tracing = $state<string | null>(null);
   let replacing = $state<string | null>(null);
   /** Counts the changes of the user's servers, after which the rights are read again. */
   let changes = $state(0);
@@ -46,7 +49,10 @@
 
 <svelte:head><title>{name} · Troupe</title></svelte:head>
 <PageFrame title={name} back={session.readsRecords ? { text: "Users", href: "#/access" } : { text: "Overview", href: "#/console" }} layout="max-w-[96rem] space-y-4">
-  {#snippet head()}<div class="min-w-0"><h1 class="truncate">{name}</h1><p class="text-muted text-sm">{summary.data?.description}</p></div>{/snippet}
+  {#snippet head()}
+    <div class="min-w-0"><h1 class="truncate">{name}</h1><p class="text-muted text-sm">{plainMessage(summary.data?.description ?? "")}</p></div>
+    {#if summary.data?.user && session.readsRecords}<button type="button" class="btn btn-small ml-auto h-8" onclick={() => (tracing = summary.data?.user ?? null)}>History</button>{/if}
+  {/snippet}
   <Loaded resource={summary}>
     {#snippet children(client)}
       <Attention clients={client.counted_as} />
@@ -67,3 +73,5 @@
     {/snippet}
   </Loaded>
 </PageFrame>
+
+{#if tracing}<HistoryDialog name={tracing} object="users/{tracing}" onclose={() => (tracing = null)} />{/if}

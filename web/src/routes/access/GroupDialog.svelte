@@ -1,18 +1,19 @@
 <script lang="ts">
   // Creates a group, or changes the members, claims and servers of one.
   import { untrack } from "svelte";
-  import { accessRules, groups, users } from "$lib/access/api";
-  import { membershipChanges } from "$lib/access/groups";
   import { knownServers } from "$lib/access/known";
   import { callersOfUser, type ChosenServers, listRule, listsFor, ownList } from "$lib/access/server-lists";
-  import type { AccessRule, Group, ListedUser } from "$lib/types";
+  import { path } from "$lib/api";
+  import { changedFields } from "$lib/changes/merge";
+  import { readFields, write } from "$lib/changes/write";
+  import type { AccessRule, Group, GroupDetail, ListedUser, NewGroup } from "$lib/types";
   import FormDialog from "../../components/FormDialog.svelte";
   import ListField from "../../components/ListField.svelte";
   import Managed from "../../components/Managed.svelte";
   import ServerChoice from "./ServerChoice.svelte";
 
-  type Props = { group: Group | null; taken: string[]; known: ListedUser[]; rules: AccessRule[]; onclose: () => void; onsaved: () => void };
-  let { group, taken, known, rules, onclose, onsaved }: Props = $props();
+  type Props = { group: Group | null; known: ListedUser[]; rules: AccessRule[]; onclose: () => void; onsaved: () => void };
+  let { group, known, rules, onclose, onsaved }: Props = $props();
 
   const id = $props.id();
   const before = untrack(() => group);
@@ -23,35 +24,51 @@
   let audits = $state(before?.audits ?? false);
   let plans = $state(before?.plans ?? false);
   let servers = $state.raw<string[]>([]);
-  /** A second attempt to save starts from the list that the first one has written. */
-  let stored = $state.raw(untrack(() => (before ? ownList(rules, `group:${before.name}`) : undefined)));
-  let chosen = $state.raw<ChosenServers>(untrack(() => stored?.except_servers ?? null));
+  const stored = untrack(() => (before ? ownList(rules, `group:${before.name}`) : undefined));
+  let chosen = $state.raw<ChosenServers>(stored?.except_servers ?? null);
   let shownWarnings = $state.raw<string[]>([]);
   const others = $derived.by(() => {
     const people = known.filter((user) => members.includes(user.name) || user.member_of.includes(name));
     const callers = ["everyone", `group:${name}`, ...people.flatMap((user) => callersOfUser(user.name, user.role, user.member_of))];
     return listsFor(rules, callers).filter((list) => list.id !== stored?.id);
   });
-  /** Whether the group exists while its members are still being added. */
-  let isCreated = $state(false);
 
   void knownServers().then((found) => (servers = found));
 
+  type Fields = { members: string[]; claims: string[]; owns: string[]; audits: boolean; plans: boolean; only_servers: ChosenServers };
+  const NO_GROUP: Fields = { members: [], claims: [], owns: [], audits: false, plans: false, only_servers: null };
+  const entered = (): Fields => $state.snapshot({ members, claims, owns, audits, plans, only_servers: chosen });
+  const loaded = entered();
+
+  function fieldsOf({ named_members, claims = [], owns = [], audits = false, plans = false, only_servers }: GroupDetail): Fields {
+    return { members: named_members, claims, owns, audits, plans, only_servers: only_servers ?? null };
+  }
+
   async function save() {
-    const [done, close] = [onsaved, onclose];
-    try {
-      if (!before && !isCreated && taken.includes(name.trim())) throw new Error(`The group ${name.trim()} already exists. Edit that group instead.`);
-      const { name: saved } = await groups.put({ name: name.trim(), claims, owns, audits, plans });
-      isCreated = true;
-      stored = await accessRules.setServerList(`group:${saved}`, chosen, stored, shownWarnings);
-      // Another administrator may have changed users since the dialog was opened.
-      for (const change of membershipChanges(saved, members, await users.list())) {
-        await users.change(change.name, { groups: change.groups });
-      }
-      close();
-    } finally {
-      done();
+    const [group, done, close] = [name.trim(), onsaved, onclose];
+    const request = (wanted: Fields, present = NO_GROUP) => {
+      const { members: _, ...changed } = changedFields(present, wanted);
+      const without = (names: string[], others: string[]) => names.filter((name) => !others.includes(name));
+      const body: NewGroup = { name: group, ...changed, join: without(wanted.members, present.members), leave: without(present.members, wanted.members) };
+      return { method: "POST", path: "/groups", body } as const;
+    };
+    const common = { subject: `group ${group}`, shownWarnings };
+    if (before) {
+      await write({
+        ...common,
+        loaded,
+        edited: entered(),
+        read: readFields(path`/groups/${group}`, fieldsOf),
+        request,
+        restore: request,
+        labels: { only_servers: "Servers" },
+        show: (_, value) => (value === null ? "all servers" : undefined),
+      });
+    } else {
+      await write({ ...common, action: "Add", request: request(entered()), isNew: true });
     }
+    done();
+    close();
   }
 </script>
 
@@ -60,7 +77,7 @@
   {#if !before}
     <div>
       <label class="label" for="{id}-name">Name</label>
-      <input id="{id}-name" class="field" required maxlength="64" autocomplete="off" placeholder="sales" readonly={isCreated} bind:value={name} />
+      <input id="{id}-name" class="field" required maxlength="64" autocomplete="off" placeholder="sales" bind:value={name} />
     </div>
   {/if}
   <ListField label="Members" bind:values={members} known={known.map((user) => user.name)} placeholder="Add a user" />

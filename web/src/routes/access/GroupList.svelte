@@ -3,28 +3,32 @@
   import UsersRound from "@lucide/svelte/icons/users-round";
   import { accessRules, groups, users } from "$lib/access/api";
   import { listText, ownList } from "$lib/access/server-lists";
+  import { path } from "$lib/api";
   import { plural } from "$lib/format";
-  import { polled } from "$lib/polled.svelte";
+  import { followed } from "$lib/polled.svelte";
   import { param, setParams } from "$lib/query";
   import { session } from "$lib/session.svelte";
-  import { toasts } from "$lib/toasts.svelte";
   import type { Group } from "$lib/types";
-  import Confirm from "../../components/Confirm.svelte";
+  import ConfirmChange from "../../components/ConfirmChange.svelte";
   import Empty from "../../components/Empty.svelte";
   import Managed from "../../components/Managed.svelte";
+  import MissingNames from "../../components/MissingNames.svelte";
   import Pending from "../../components/Pending.svelte";
   import RowMenu from "../../components/RowMenu.svelte";
   import Table from "../../components/Table.svelte";
   import GroupDialog from "./GroupDialog.svelte";
+  import HistoryDialog from "./HistoryDialog.svelte";
 
   /** Members that a row names; the dialog shows all. */
   const NAMES = 8;
-  const list = polled(() => null, async (signal) => {
+  const list = followed(async (signal) => {
     const [all, known, rules] = await Promise.all([users.list({ signal }), groups.list({ signal }), accessRules.list({ signal })]);
     return { users: all, groups: known, rules };
   });
+  const isAdmin = $derived(session.may("admin"));
   let adding = $state(false);
   let editing = $state.raw<Group | null>(null);
+  let tracing = $state<string | null>(null);
   let removing = $state<string | null>(null);
 
   // Other pages link to the dialog of a group.
@@ -36,7 +40,7 @@
   });
 </script>
 
-<section class="panel" aria-label="Groups" aria-busy={list.loading}>
+<section class="panel" aria-label="Groups" aria-busy={list.loading && !list.data}>
   <div class="panel-head">
     <h2>Groups</h2>
     <p class="text-muted text-xs">Access rules and limits can apply to a group.</p>
@@ -62,6 +66,7 @@
               {#if group.owns}<span class="text-muted block text-xs font-normal">Owns {group.owns.join(", ")}</span>{/if}
               {#if group.audits}<span class="text-muted block text-xs font-normal">Auditors</span>{/if}
               {#if group.plans}<span class="text-muted block text-xs font-normal">Planners</span>{/if}
+              <MissingNames table="groups" name={group.name} />
             </td>
             <td class="w-full">
               {#if members.length === 0}
@@ -74,9 +79,7 @@
             </td>
             <td class="text-muted hidden md:table-cell">{group.claims?.join(", ") || "–"}</td>
             <td class="text-right whitespace-nowrap">
-              {#if session.may("admin")}
-                <RowMenu name={group.name} actions={{ Edit: () => (editing = group), Remove: () => (removing = group.name) }} />
-              {/if}
+              <RowMenu name={group.name} actions={{ Edit: isAdmin && (() => (editing = group)), History: () => (tracing = group.name), Remove: isAdmin && (() => (removing = group.name)) }} />
             </td>
           </tr>
         {/each}
@@ -86,23 +89,13 @@
 </section>
 
 {#if adding || editing}
-  {const taken = $derived((list.data?.groups ?? []).map((group) => group.name))}
-  <GroupDialog group={editing} {taken} known={list.data?.users ?? []} rules={list.data?.rules ?? []} onclose={() => ((adding = false), (editing = null))} onsaved={list.read} />
+  <GroupDialog group={editing} known={list.data?.users ?? []} rules={list.data?.rules ?? []} onclose={() => ((adding = false), (editing = null))} onsaved={list.read} />
 {/if}
+{#if tracing}<HistoryDialog name={tracing} object="groups/{tracing}" onclose={() => (tracing = null)} />{/if}
 {#if removing}
   {const name = $derived(removing)}
-  <Confirm
-    title="Remove {name}"
-    action="Remove"
-    onclose={() => (removing = null)}
-    onconfirm={async () => {
-      const removed = name; // the dialog may be closed before the response
-      await groups.remove(removed);
-      toasts.ok(`${removed} removed`);
-      list.read();
-    }}
-  >
+  <ConfirmChange title="Remove {name}" action="Remove" request={{ method: "DELETE", path: path`/groups/${name}` }} isGuarded done="{name} removed" ondone={list.read} onclose={() => (removing = null)}>
     <Managed table="groups" {name} warns />
     <p>First remove all access rules and limits that name this group. The members keep their user accounts.</p>
-  </Confirm>
+  </ConfirmChange>
 {/if}

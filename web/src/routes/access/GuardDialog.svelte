@@ -2,8 +2,9 @@
   // Adds a guard, or changes one.
   import { untrack } from "svelte";
   import { type Known, toolsOfServers } from "$lib/access/known";
+  import { path } from "$lib/api";
+  import { writeDefinition } from "$lib/changes/write";
   import { size } from "$lib/format";
-  import { guards } from "$lib/guards/api";
   import { DATA, definitionOf, draftOf, type GuardKind, missingIn } from "$lib/guards/guards";
   import type { Guard, GuardAction, GuardPlace } from "$lib/types";
   import FormDialog from "../../components/FormDialog.svelte";
@@ -12,7 +13,7 @@
   import Managed from "../../components/Managed.svelte";
   import WebhookFields from "./WebhookFields.svelte";
 
-  let { guard, taken, known, onclose, onsaved }: { guard: Guard | null; taken: string[]; known: Known; onclose: () => void; onsaved: () => void } = $props();
+  let { guard, known, onclose, onsaved }: { guard: Guard | null; known: Known; onclose: () => void; onsaved: () => void } = $props();
 
   const KINDS: Record<GuardKind, string> = {
     find: "Find sensitive data",
@@ -37,14 +38,23 @@
   $effect(() => void toolsOfServers(draft.servers).then((found) => (knownTools = found)));
 
   async function save() {
-    const name = draft.name.trim();
-    if (!before && taken.includes(name)) throw new Error(`The guard ${name} already exists. Choose another name, or edit that guard.`);
+    const [name, done, close] = [draft.name.trim(), onsaved, onclose];
     const missing = missingIn(draft);
     if (missing !== null) throw new Error(missing);
-    await webhook?.saveSecret(name);
-    await guards.put(name, definitionOf(draft));
-    onsaved();
-    onclose();
+    const entered = $state.snapshot(draft);
+    const writeGuard = (secret = entered.secret) =>
+      writeDefinition({
+        subject: `guard ${name}`,
+        path: path`/guards/${name}`,
+        fieldsOf: (stored: Guard) => definitionOf(draftOf(stored)),
+        loaded: before,
+        edited: definitionOf({ ...entered, secret }),
+        rules: { emptyMeansAll: true },
+        labels: { find: "Data to find", places: "Data to check", keep_results_over_bytes: "Maximum result size (bytes)" },
+      });
+    await (webhook ? webhook.withSecret(name, writeGuard) : writeGuard());
+    done();
+    close();
   }
 </script>
 

@@ -3,23 +3,25 @@
   import ScanSearch from "@lucide/svelte/icons/scan-search";
   import { NOTHING_KNOWN, readKnown } from "$lib/access/known";
   import { MARKED_IN_VIEW } from "$lib/access/marked";
+  import { path } from "$lib/api";
   import { moment } from "$lib/format";
   import { guards } from "$lib/guards/api";
   import { coverageText, guardText } from "$lib/guards/guards";
-  import { polled } from "$lib/polled.svelte";
+  import { followed } from "$lib/polled.svelte";
   import { param } from "$lib/query";
   import { session } from "$lib/session.svelte";
   import type { Guard } from "$lib/types";
-  import Confirm from "../../components/Confirm.svelte";
+  import ConfirmChange from "../../components/ConfirmChange.svelte";
   import Empty from "../../components/Empty.svelte";
   import Managed from "../../components/Managed.svelte";
+  import MissingNames from "../../components/MissingNames.svelte";
   import Pending from "../../components/Pending.svelte";
   import RowMenu from "../../components/RowMenu.svelte";
   import Table from "../../components/Table.svelte";
   import GuardDialog from "./GuardDialog.svelte";
   import ToolChangeList from "./ToolChangeList.svelte";
 
-  const list = polled(() => null, (signal) => guards.list({ signal }));
+  const list = followed((signal) => guards.list({ signal }));
   let known = $state.raw(NOTHING_KNOWN);
   let adding = $state(false);
   let editing = $state.raw<Guard | null>(null);
@@ -29,7 +31,7 @@
 </script>
 
 <div class="space-y-4">
-  <section class="panel" aria-label="Guards" aria-busy={list.loading}>
+  <section class="panel" aria-label="Guards" aria-busy={list.loading && !list.data}>
     <div class="panel-head">
       <h2>Guards</h2>
       <p class="text-muted text-xs">Guards check calls and results. They never allow a call that access rules deny.</p>
@@ -56,6 +58,7 @@
                 <span class="font-medium break-words">{guard.name}</span> <Managed table="guards" name={guard.name} />
                 <span class="text-muted block text-xs [overflow-wrap:anywhere]">{guardText(guard.definition)}</span>
                 <span class="text-muted block text-xs break-words md:hidden">{coverageText(guard.definition)}</span>
+                <MissingNames table="guards" name={guard.name} />
               </td>
               <td class="text-muted hidden break-words md:table-cell">{coverageText(guard.definition)}</td>
               <td class="num text-muted hidden whitespace-nowrap lg:table-cell" title="Changed by {guard.updated_by}">{moment(guard.updated_at)}</td>
@@ -72,21 +75,12 @@
 </div>
 
 {#if adding || editing}
-  {const taken = $derived((list.data ?? []).map((guard) => guard.name))}
-  <GuardDialog guard={editing} {taken} {known} onclose={() => ((adding = false), (editing = null))} onsaved={list.read} />
+  <GuardDialog guard={editing} {known} onclose={() => ((adding = false), (editing = null))} onsaved={list.read} />
 {/if}
 {#if removing}
   {const name = $derived(removing)}
-  <Confirm
-    title="Remove {name}"
-    action="Remove"
-    onclose={() => (removing = null)}
-    onconfirm={async () => {
-      await guards.remove(name);
-      list.read();
-    }}
-  >
+  <ConfirmChange title="Remove {name}" action="Remove" request={{ method: "DELETE", path: path`/guards/${name}` }} isGuarded ondone={list.read} onclose={() => (removing = null)}>
     <Managed table="guards" {name} warns />
     <p>All nodes stop applying this guard immediately.</p>
-  </Confirm>
+  </ConfirmChange>
 {/if}

@@ -1,6 +1,8 @@
 <script lang="ts">
   // Who gains and who loses by a change of the access rules.
+  import { plainWarning } from "$lib/messages";
   import type { AccessImpact } from "$lib/types";
+  import WithCode from "../../components/WithCode.svelte";
 
   let { impact }: { impact: AccessImpact } = $props();
 
@@ -13,7 +15,7 @@
 </script>
 
 <div class="border-line bg-raised space-y-1 rounded-lg border p-3 text-sm break-words" role="status">
-  {#each impact.warnings as warning (warning)}<p><b>Warning:</b> {warning}</p>{/each}
+  {#each impact.warnings as warning (warning)}<p><b>Warning:</b> <WithCode text={plainWarning(warning)} /></p>{/each}
   {#if impact.closed.length > 0}<p><b>Closes {listed(impact.closed)}:</b> only calls that an allow rule covers are permitted.</p>{/if}
   {#if impact.opened.length > 0}<p><b>Opens {listed(impact.opened)} to every user:</b> no allow rule is left.</p>{/if}
   {#each sides as { label, all } (label)}

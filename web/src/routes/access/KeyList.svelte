@@ -1,19 +1,21 @@
 <script lang="ts">
   import KeyRound from "@lucide/svelte/icons/key-round";
   import Plus from "@lucide/svelte/icons/plus";
-  import { onMount } from "svelte";
-  import { keys } from "$lib/access/api";
+  import { push } from "svelte-spa-router";
+  import { keys, users } from "$lib/access/api";
   import { scopeText } from "$lib/access/keys";
   import { MARKED } from "$lib/access/marked";
   import { now } from "$lib/clock.svelte";
   import { clientHref } from "$lib/console/addresses";
   import { moment } from "$lib/format";
+  import { followed, polled } from "$lib/polled.svelte";
   import { addsFromAddress, param } from "$lib/query";
-  import { Resource } from "$lib/resource.svelte";
   import { session } from "$lib/session.svelte";
   import type { ClientSummary, KeyInfo } from "$lib/types";
+  import { connectHref } from "$lib/virtual/api";
   import { visibleText } from "$lib/visible-text";
   import Empty from "../../components/Empty.svelte";
+  import MissingNames from "../../components/MissingNames.svelte";
   import Pending from "../../components/Pending.svelte";
   import RowsFooter from "../../components/RowsFooter.svelte";
   import QuerySearch from "../../components/QuerySearch.svelte";
@@ -29,7 +31,8 @@
   let { client, onchange }: { client?: ClientSummary; onchange?: () => void } = $props();
 
   const ROWS = 100;
-  const list = new Resource<KeyInfo[]>();
+  const hasClient = $derived(client !== undefined);
+  const list = followed(async (signal) => (hasClient ? undefined : keys.list({ signal })));
   const all = $derived(client?.keys ?? list.data);
   const search = $derived(param("search"));
   let rows = $state(ROWS);
@@ -39,16 +42,19 @@
   /** Administrators and auditors see the keys of all users, others their own. */
   const hasAll = $derived(session.readsRecords);
 
+  /** A key does not tell whether its owner was deactivated or has expired. */
+  const hasBlocked = $derived(hasAll && all?.some((key) => key.is_user_deactivated));
+  const owners = polled(() => null, async (signal) => (hasBlocked ? users.list({ signal }) : []));
+  const hasExpired = (owner?: string | null) => owners.data?.some(({ name, expires_at }) => name === owner && expires_at && Date.parse(expires_at) <= now());
+
   const found = $derived.by(() => {
     const words = search.trim().toLowerCase();
     return (all ?? []).filter((key) => `${key.name} ${key.user ?? ""} ${key.role} ${key.hint} ${key.grant?.client_name ?? ""} ${key.grant?.site ?? ""}`.toLowerCase().includes(words));
   });
 
-  onMount(() => void (client ?? read()));
-
   function read() {
     if (onchange) onchange();
-    else void list.load((signal) => keys.list({ signal }));
+    else list.read();
   }
 </script>
 
@@ -60,7 +66,7 @@
   </div>
 {/if}
 
-<section class="panel" aria-label="API keys" aria-busy={list.loading}>
+<section class="panel" aria-label="API keys" aria-busy={list.loading && !all}>
   {#if client}<div class="panel-head"><h2>API keys and connected clients</h2>{#if client.user && session.may("admin")}{@render create("btn-small")}{/if}</div>{/if}
   {#if !all}
     <Pending error={list.error} what="keys" again={read} />
@@ -85,6 +91,7 @@
       <tbody>
         {#each found.slice(0, rows) as key (key.id)}
           {const isExpired = $derived(key.expires_at != null && Date.parse(key.expires_at) <= now())}
+          {const virtual = $derived(key.grant ? undefined : key.scope?.virtual_servers?.find((name) => !name.includes("*")))}
           <tr {...key.name === client?.key && MARKED}>
             <td class="max-w-64 min-w-28 break-words">
               {#if hasAll}<a class="link font-medium" href={clientHref(`key:${key.name}`)}>{key.name}</a>{:else}<span class="font-medium">{key.name}</span>{/if}
@@ -98,8 +105,9 @@
               {/if}
               <span class="text-muted block text-xs sm:hidden">{[key.user, key.role].filter(Boolean).join(", ")}</span>
               {#if key.scope}<span class="text-muted block text-xs md:hidden">{scopeText(key.scope)}</span>{/if}
+              <MissingNames table="keys" name={key.name} />
             </td>
-            <td class="hidden break-words sm:table-cell">{key.user ?? "–"}{key.is_user_deactivated ? " (deactivated)" : ""}</td>
+            <td class="hidden break-words sm:table-cell">{key.user ?? "–"}{!key.is_user_deactivated ? "" : hasExpired(key.user) ? " (expired)" : " (deactivated)"}</td>
             <td class="hidden sm:table-cell"><span class="chip">{key.role}</span></td>
             <td class="text-muted hidden max-w-72 break-words md:table-cell">{scopeText(key.scope)}</td>
             <td class="text-muted hidden xl:table-cell" title={SHOWN[key.tools ?? "full"].text}>{SHOWN[key.tools ?? "full"].short}</td>
@@ -111,7 +119,7 @@
             <td class="num text-muted hidden whitespace-nowrap lg:table-cell">{moment(key.last_used_at, { absent: "never" })}</td>
             <td class="text-right whitespace-nowrap">
               {#if session.may("admin") || !hasAll || key.user === session.me?.user}
-                <RowMenu name={key.name} actions={{ Rotate: !key.grant && (() => (rotating = key)), Revoke: () => (revoking = key) }} destructive="Revoke" />
+                <RowMenu name={key.name} actions={{ "Connect a client": virtual !== undefined && (() => push(connectHref(virtual))), Rotate: !key.grant && (() => (rotating = key)), Revoke: () => (revoking = key) }} destructive="Revoke" />
               {/if}
             </td>
           </tr>

@@ -1,17 +1,18 @@
 <script lang="ts">
   // Adds a limit, or changes one.
   import { untrack } from "svelte";
-  import { limits } from "$lib/access/api";
   import type { Known } from "$lib/access/known";
   import { definitionOf, draftOf, isForModels, type LimitKind, newPrice } from "$lib/access/limits";
+  import { path } from "$lib/api";
+  import { writeDefinition } from "$lib/changes/write";
   import { modelChoices, readModelChoices } from "$lib/chat/models";
   import { param } from "$lib/query";
-  import type { LimitPeriod, LimitShare, ListedLimit } from "$lib/types";
+  import type { Limit, LimitPeriod, LimitShare, ListedLimit } from "$lib/types";
   import FormDialog from "../../components/FormDialog.svelte";
   import Managed from "../../components/Managed.svelte";
   import PriceFields from "./PriceFields.svelte";
 
-  let { limit, taken, known, onclose, onsaved }: { limit: ListedLimit | null; taken: string[]; known: Known; onclose: () => void; onsaved: () => void } = $props();
+  let { limit, known, onclose, onsaved }: { limit: ListedLimit | null; known: Known; onclose: () => void; onsaved: () => void } = $props();
 
   const KINDS: Record<LimitKind, { text: string; amount: string }> = {
     calls: { text: "Number of calls", amount: "Maximum calls" },
@@ -44,11 +45,11 @@
   }
 
   async function save() {
-    const name = draft.name.trim();
-    if (!before && taken.includes(name)) throw new Error(`The limit ${name} already exists. Choose another name, or edit that limit.`);
-    await limits.put(name, definitionOf(draft));
-    onsaved();
-    onclose();
+    const [name, done, close] = [draft.name.trim(), onsaved, onclose];
+    const fieldsOf = (stored: Limit) => definitionOf(draftOf(stored));
+    await writeDefinition({ subject: `limit ${name}`, path: path`/limits/${name}`, fieldsOf, loaded: before, edited: definitionOf(draft), labels: { per: "Period", each: "Sharing" } });
+    done();
+    close();
   }
 </script>
 

@@ -5,15 +5,17 @@
   import { NOTHING_KNOWN, readKnown } from "$lib/access/known";
   import { amountOf, conditionsText, limitText, usageText } from "$lib/access/limits";
   import { MARKED_IN_VIEW } from "$lib/access/marked";
+  import { path } from "$lib/api";
   import { clientHref } from "$lib/console/addresses";
   import { moment } from "$lib/format";
-  import { polled } from "$lib/polled.svelte";
+  import { followed } from "$lib/polled.svelte";
   import { param, setParams } from "$lib/query";
   import { session } from "$lib/session.svelte";
   import type { ListedLimit } from "$lib/types";
-  import Confirm from "../../components/Confirm.svelte";
+  import ConfirmChange from "../../components/ConfirmChange.svelte";
   import Empty from "../../components/Empty.svelte";
   import Managed from "../../components/Managed.svelte";
+  import MissingNames from "../../components/MissingNames.svelte";
   import Pending from "../../components/Pending.svelte";
   import RowMenu from "../../components/RowMenu.svelte";
   import Table from "../../components/Table.svelte";
@@ -21,7 +23,7 @@
 
   /** From this part on, the bar warns. */
   const NEARLY_USED = 0.8;
-  const list = polled(5_000, (signal) => limits.list({ signal }));
+  const list = followed((signal) => limits.list({ signal }));
   let known = $state.raw(NOTHING_KNOWN);
   let adding = $state(param("key") !== "");
   let editing = $state.raw<ListedLimit | null>(null);
@@ -76,6 +78,7 @@
               <span class="font-medium">{limit.name}</span> <Managed table="limits" name={limit.name} />
               <span class="text-muted block text-xs">{limitText(limit.definition)}</span>
               <span class="text-muted block text-xs md:hidden">{conditionsText(limit.definition)}</span>
+              <MissingNames table="limits" name={limit.name} />
             </td>
             <td class="text-muted hidden break-words md:table-cell">{conditionsText(limit.definition)}</td>
             <td class="min-w-24">
@@ -98,21 +101,12 @@
 </section>
 
 {#if adding || editing}
-  {const taken = $derived((list.data ?? []).map((limit) => limit.name))}
-  <LimitDialog limit={editing} {taken} {known} onclose={() => ((adding = false), (editing = null))} onsaved={list.read} />
+  <LimitDialog limit={editing} {known} onclose={() => ((adding = false), (editing = null))} onsaved={list.read} />
 {/if}
 {#if removing}
   {const name = $derived(removing)}
-  <Confirm
-    title="Remove {name}"
-    action="Remove"
-    onclose={() => (removing = null)}
-    onconfirm={async () => {
-      await limits.remove(name);
-      list.read();
-    }}
-  >
+  <ConfirmChange title="Remove {name}" action="Remove" request={{ method: "DELETE", path: path`/limits/${name}` }} isGuarded ondone={list.read} onclose={() => (removing = null)}>
     <Managed table="limits" {name} warns />
     <p>All nodes stop applying this limit immediately.</p>
-  </Confirm>
+  </ConfirmChange>
 {/if}

@@ -3,13 +3,16 @@
   import { untrack } from "svelte";
   import { accessRules } from "$lib/access/api";
   import { type Known, knownVirtualServers, toolsOfServers } from "$lib/access/known";
-  import { ANNOTATIONS, bareNameProblem, callersOf, localTime, withPrefixes } from "$lib/access/rules";
+  import { ANNOTATIONS, bareNameProblem, callersOf, localTime, ruleFields, withPrefixes } from "$lib/access/rules";
   import type { ChosenServers } from "$lib/access/server-lists";
-  import { withQuery } from "$lib/api";
+  import { path, withQuery } from "$lib/api";
+  import { merge } from "$lib/changes/merge";
+  import { readFields, write } from "$lib/changes/write";
   import { clientHref } from "$lib/console/addresses";
+  import { moment } from "$lib/format";
   import { reveal } from "$lib/reveal";
   import { session } from "$lib/session.svelte";
-  import type { AccessImpact, AccessRule, NewAccessRule, RuleEffect, ToolAnnotation } from "$lib/types";
+  import type { AccessImpact, AccessRule, Consequence, NewAccessRule, RuleEffect, ToolAnnotation } from "$lib/types";
   import FormDialog from "../../components/FormDialog.svelte";
   import GroupCheckbox from "../../components/GroupCheckbox.svelte";
   import ListField from "../../components/ListField.svelte";
@@ -17,7 +20,7 @@
   import Impact from "./Impact.svelte";
   import ServerChoice from "./ServerChoice.svelte";
 
-  let { edited, taken, known, onclose, onadded }: { edited: AccessRule | null; taken: string[]; known: Known; onclose: () => void; onadded: () => void } = $props();
+  let { edited, known, onclose, onadded }: { edited: AccessRule | null; known: Known; onclose: () => void; onadded: () => void } = $props();
 
   const EFFECTS: Record<RuleEffect, { text: string; hint: string }> = {
     deny: { text: "Deny", hint: "A deny rule overrides every allow rule." },
@@ -46,21 +49,21 @@
   let knownTools = $state.raw<string[]>([]);
   let knownVirtual = $state.raw<string[]>([]);
   let previewed = $state.raw<{ rule: string; impact: AccessImpact } | null>(null);
-  const rule: NewAccessRule = $derived({
-    ...(before ? { name: before.id } : name.trim() && { name: name.trim() }),
-    ...(end && { expires_at: (end === endBefore && before?.expires_at) || new Date(end).toISOString() }),
-    effect: chosenEffect,
-    callers,
-    servers,
-    ...(onlyServers && { except_servers: onlyServers }),
-    ...(tools.length > 0 && { tools }),
-    ...(annotations.length > 0 && { annotations }),
-    ...(chosenEffect === "ask" && approvers.length > 0 && { approvers }),
-    ...(chosenEffect === "ask" && inPerson && { in_person: true }),
-    ...(chosenEffect !== "allow" && after.length > 0 && { after }),
-    ...(condition.trim() && { condition: condition.trim() }),
-    ...(note.trim() && { note: note.trim() }),
-  });
+  const rule = $derived(
+    ruleFields({
+      effect: chosenEffect,
+      callers,
+      servers,
+      except_servers: onlyServers ?? undefined,
+      tools,
+      annotations,
+      ...(chosenEffect === "ask" && { approvers, in_person: inPerson }),
+      ...(chosenEffect !== "allow" && { after }),
+      condition,
+      note,
+      expires_at: end && ((end === endBefore && before?.expires_at) || new Date(end).toISOString()),
+    }),
+  );
   const impact = $derived(previewed?.rule === JSON.stringify(rule) ? previewed.impact : null);
   const needsReading = (impact: AccessImpact) => impact.closed.length + impact.warnings.length > 0;
   /** Whoever allows a server to one user or group often means "and no other server", which is a list on their page. */
@@ -73,16 +76,44 @@
   void knownVirtualServers().then((found) => (knownVirtual = found));
   $effect(() => void toolsOfServers(servers).then((found) => (knownTools = found)));
 
+  const RULES = { emptyMeansAll: true };
+  const post = (fields: NewAccessRule, name?: string | null) => ({ method: "POST", path: "/access/rules", body: { ...fields, name: name || undefined } }) as const;
+  const readRule = ({ id }: AccessRule) => readFields(path`/access/rules/${id}`, ruleFields);
+
+  async function readImpact(fields: NewAccessRule): Promise<AccessImpact> {
+    if (!before) return accessRules.preview({ add: fields });
+    const { merged } = merge(ruleFields(before), fields, (await readRule(before)()).fields, RULES);
+    return accessRules.preview({ add: { ...merged, name: before.id } });
+  }
+
   async function add(isPreview: boolean) {
-    if (!before && taken.includes(name.trim())) throw new Error(`The rule ${name.trim()} already exists. Edit that rule instead.`);
     const problem = bareNameProblem(callers, known);
     if (problem) throw new Error(problem);
-    const [added, done, close] = [rule, onadded, onclose];
-    if (isPreview || !impact) {
-      previewed = { rule: JSON.stringify(added), impact: await accessRules.preview({ add: added }) };
-      if (isPreview || needsReading(previewed.impact)) return;
+    const [edited, ruleName, done, close] = [$state.snapshot(rule), name.trim(), onadded, onclose];
+    const shown = impact;
+    // The form itself shows that a new rule closes servers, because it can offer the list that is often meant.
+    if (isPreview || (!before && !impact)) {
+      const found = await readImpact(edited);
+      if (isPreview || needsReading(found)) return void (previewed = { rule: JSON.stringify(edited), impact: found });
     }
-    await accessRules.add(added, previewed?.impact.warnings ?? []);
+    const common = { subject: "access rules", action, shownWarnings: shown?.warnings };
+    if (before) {
+      await write({
+        ...common,
+        subject: `access rule ${before.name ?? ""}`.trim(),
+        loaded: ruleFields(before),
+        edited,
+        read: readRule(before),
+        request: (wanted) => post(wanted, before.id),
+        restore: (wanted) => post(wanted, before.name),
+        rules: RULES,
+        labels: { except_servers: "Only these servers", after: "Only after reading from", expires_at: "End" },
+        show: ([field], value) => (field === "expires_at" ? moment(value as string | undefined, { absent: "none" }) : undefined),
+      });
+    } else {
+      const isShown = ({ kind }: Consequence) => shown !== null && ["gain", "loss", "opening", "warning"].includes(kind);
+      await write({ ...common, request: post(edited, ruleName), isNew: true, isShown });
+    }
     done();
     close();
   }

@@ -2,11 +2,12 @@
   // Revokes a key with the keys that its user has created with it, and if asked with those of others.
   import { untrack } from "svelte";
   import { keys } from "$lib/access/api";
+  import { path } from "$lib/api";
   import { moment, plural } from "$lib/format";
   import { polled } from "$lib/polled.svelte";
   import { toasts } from "$lib/toasts.svelte";
-  import type { KeptKeyReason, KeyInfo } from "$lib/types";
-  import Confirm from "../../components/Confirm.svelte";
+  import type { KeptKeyReason, KeyInfo, KeyRevocation } from "$lib/types";
+  import ConfirmChange from "../../components/ConfirmChange.svelte";
   import Pending from "../../components/Pending.svelte";
 
   let { revoked, onclose, onrevoked }: { revoked: KeyInfo; onclose: () => void; onrevoked: () => void } = $props();
@@ -26,17 +27,15 @@
   let keepsOwn = $state(false);
   let endsDescendants = $state(false);
 
-  async function revoke() {
-    const done = onrevoked;
-    if (endsDescendants) {
-      const result = await keys.revokeWithDescendants({ key: key.id });
-      toasts.ok(`${plural(result.revoked.length, "key")} revoked`);
-      const itself = result.kept.find((other) => other.key.id === key.id);
-      if (itself) toasts.failed(`${key.name} stays valid`, REASONS[itself.reason]);
-    } else {
-      // Whoever has not seen the list has decided nothing.
-      await keys.revoke(key.id, own.length > 0 ? keepsOwn : undefined);
-    }
+  // Whoever has not seen the list has decided nothing.
+  const removal = $derived({ method: "DELETE", path: path`/keys/${key.id}`, query: { keep_descendants: own.length > 0 ? keepsOwn : undefined } } as const);
+  const revocation = { method: "POST", path: "/key-revocations", body: { key: key.id } } as const;
+  const done = untrack(() => onrevoked);
+
+  function report(result?: KeyRevocation) {
+    if (result) toasts.ok(`${plural(result.revoked.length, "key")} revoked`);
+    const itself = result?.kept.find((other) => other.key.id === key.id);
+    if (itself) toasts.failed(`${key.name} stays valid`, REASONS[itself.reason]);
     done();
   }
 </script>
@@ -49,7 +48,7 @@
   </li>
 {/snippet}
 
-<Confirm title="Revoke {key.name}" action="Revoke" typed={key.grant ? undefined : key.name} {onclose} onconfirm={revoke}>
+<ConfirmChange title="Revoke {key.name}" action="Revoke" typed={key.grant ? undefined : key.name} {onclose} request={endsDescendants ? revocation : removal} previewed={removal} ondone={report}>
   <p>{key.grant ? "The client loses access immediately. To connect again, it needs a new consent." : "Clients and browsers that use this key lose access immediately."}</p>
   {#if !plan.data}
     <Pending error={plan.error} what="keys that were created with it" again={plan.read} />
@@ -77,4 +76,4 @@
       <label class="flex items-center gap-2"><input type="checkbox" bind:checked={endsDescendants} disabled={keepsOwn} />Also revoke {kept.length > 0 ? `${ending.length} of these` : plural(ending.length, "listed key")}</label>
     {/if}
   {/if}
-</Confirm>
+</ConfirmChange>

@@ -7,6 +7,7 @@
   import { moment } from "$lib/format";
   import { session } from "$lib/session.svelte";
   import type { AccessRule } from "$lib/types";
+  import MissingNames from "../../components/MissingNames.svelte";
 
   let { rule }: { rule: AccessRule } = $props();
   const condition = $derived(conditionText(rule));
@@ -21,9 +22,10 @@
     {coverageText(rule)}
   {/if}
 </span>
+<MissingNames table="rules" name={rule.name ?? rule.id} />
 {#if rule.effect === "ask"}<span class="text-muted block text-xs break-words">Approvers: {approversText(rule)}</span>{/if}
 {#if condition}<span class="text-muted block font-mono text-xs break-words">{condition}</span>{/if}
 {#if rule.expires_at}
-  {const hasEnded = $derived(Date.parse(rule.expires_at) <= now())}
-  <span class={["block text-xs", hasEnded ? "text-warn" : "text-muted"]}>{hasEnded ? "Ended" : "Ends"} {moment(rule.expires_at)}</span>
+  {const isExpired = $derived(Date.parse(rule.expires_at) <= now())}
+  <span class={["block text-xs", isExpired ? "text-warn" : "text-muted"]}>{isExpired ? "Expired" : "Expires"} {moment(rule.expires_at)}</span>
 {/if}

@@ -3,12 +3,14 @@
   import { accessRules, readAll } from "$lib/access/api";
   import { BUILTIN_SERVER, type ChosenServers, listText } from "$lib/access/server-lists";
   import { moment } from "$lib/format";
+  import { plainWarning } from "$lib/messages";
   import { polled } from "$lib/polled.svelte";
   import { session } from "$lib/session.svelte";
   import type { AccessRule, NewAccessRule } from "$lib/types";
   import Managed from "../../components/Managed.svelte";
   import Pending from "../../components/Pending.svelte";
   import Search from "../../components/Search.svelte";
+  import WithCode from "../../components/WithCode.svelte";
 
   let {
     chosen = $bindable(),
@@ -85,7 +87,8 @@
         <label class="flex min-w-0 items-center gap-2 py-1 text-sm">
           <input type="checkbox" class="shrink-0" checked={chosen.includes(name)} onchange={() => toggle(name)} />
           <span class="min-w-0 break-words">{name}</span>
-          {#if existing.data.virtual.includes(name)}<span class="text-muted text-xs">virtual</span>{/if}
+          {#if existing.data.virtual.includes(name)}<span class="text-muted text-xs">virtual</span>
+          {:else if !existing.data.servers.includes(name) && !name.includes("*")}<span class="text-warn text-xs">does not exist</span>{/if}
         </label>
       {:else}
         <p class="text-muted py-1 text-sm">{names.length > 0 ? "No matching servers" : "No servers yet"}</p>
@@ -95,14 +98,14 @@
       {chosen.length === 0 ? "Nothing is chosen, so all servers are denied" : `All servers except ${chosen.join(", ")} are denied`}, also those that are added later.
       Newly chosen servers get an allow rule if they need one. Own chats and documents, shared documents and the language model remain.
       {#if existing.data.virtual.some((name) => chosen?.includes(name))}A virtual server works at its own address.{/if}
-      {#if offersAll && stored?.expires_at}This list ends on {moment(stored.expires_at)}.{/if}
+      {#if offersAll && stored?.expires_at}This list expires on {moment(stored.expires_at)}.{/if}
     </p>
   {/if}
   <div role="status" class="space-y-2 text-sm break-words">
     {#if closed.error}
       <p class="text-warn">The chosen servers could not be checked: {closed.error.message}</p>
     {:else if closed.data?.length}
-      <div class="bg-warn-soft border-warn/40 space-y-1 rounded-lg border p-3">{#each closed.data as warning, index (index)}<p>{warning}</p>{/each}</div>
+      <div class="bg-warn-soft border-warn/40 space-y-1 rounded-lg border p-3">{#each closed.data as warning, index (index)}<p><WithCode text={plainWarning(warning)} /></p>{/each}</div>
     {/if}
     {#if others.length > 0}
       <div class="bg-raised border-line space-y-1 rounded-lg border p-3">

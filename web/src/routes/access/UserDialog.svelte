@@ -4,6 +4,10 @@
   import { users } from "$lib/access/api";
   import { dateOf, endOfDay, lastDayOf } from "$lib/access/keys";
   import { callersOfUser, type ChosenServers, listsFor } from "$lib/access/server-lists";
+  import { path } from "$lib/api";
+  import { changedFields } from "$lib/changes/merge";
+  import { readFields, write } from "$lib/changes/write";
+  import { moment } from "$lib/format";
   import type { AccessRule, Role, User, UserKind } from "$lib/types";
   import FormDialog from "../../components/FormDialog.svelte";
   import ListField from "../../components/ListField.svelte";
@@ -14,18 +18,16 @@
   let {
     user,
     groups,
-    accounts,
     rules,
     onclose,
     onsaved,
   }: {
     user: User | null;
     groups: string[];
-    /** Users that accounts of the authorization server are by themselves. */
-    accounts: string[];
     rules: AccessRule[];
     onclose: () => void;
-    onsaved: (saved: User) => void;
+    /** `added` is the new user. */
+    onsaved: (added?: User) => void;
   } = $props();
 
   const KINDS: Record<UserKind, string> = { person: "Person", program: "Program, such as an agent or a script" };
@@ -35,21 +37,32 @@
   let kind = $state<UserKind>(before?.kind ?? "person");
   let role = $state<Role>(before?.role ?? "user");
   let joined = $state(before?.groups ?? []);
-  const linkedBefore = (before?.accounts ?? []).map((account) => account.name);
-  let linked = $state([...linkedBefore]);
   let servers = $state.raw<ChosenServers>(null);
   const lastDayBefore = lastDayOf(before?.expires_at);
   let lastDay = $state(lastDayBefore);
 
+  const fieldsOf = ({ role, groups = [], expires_at = null }: User) => ({ role, groups, expires_at });
+
   async function save() {
     const [done, close] = [onsaved, onclose];
     // An unchanged day keeps its time.
-    const end = lastDay !== lastDayBefore && { expires_at: lastDay ? endOfDay(lastDay) : null };
-    const fields = { role, groups: joined, ...end };
-    const saved = before ? await users.change(before.name, fields) : await users.add({ name: name.trim(), kind, ...fields, ...(servers && { only_servers: servers }) });
-    for (const account of linkedBefore.filter((known) => !linked.includes(known))) await users.unlink(saved.name, account);
-    for (const account of linked.filter((chosen) => !linkedBefore.includes(chosen))) await users.link(saved.name, account);
-    done(saved);
+    const end = lastDay === lastDayBefore ? before?.expires_at : lastDay && endOfDay(lastDay);
+    const edited = { role, groups: [...joined], expires_at: end || null };
+    if (before) {
+      const address = path`/users/${before.name}`;
+      await write({
+        subject: `user ${before.name}`,
+        loaded: fieldsOf(before),
+        edited,
+        read: readFields(address, fieldsOf),
+        request: (wanted, present) => ({ method: "PATCH", path: address, body: changedFields(present, wanted) }),
+        labels: { expires_at: "End date" },
+        show: ([field], value) => (field === "expires_at" ? moment(value as string | null, { absent: "none" }) : undefined),
+      });
+      done();
+    } else {
+      done(await users.add({ name: name.trim(), kind, ...edited, ...(servers && { only_servers: servers }) }));
+    }
     close();
   }
 </script>
@@ -78,13 +91,4 @@
     <input id="{id}-day" class="field" type="date" min={lastDay === lastDayBefore && lastDay ? undefined : dateOf(Date.now())} max="9999-12-29" aria-describedby="{id}-day-hint" bind:value={lastDay} />
     <p id="{id}-day-hint" class="hint">Optional. Access lasts until the end of this day in your time zone. Then the user's keys, clients and sessions are refused.</p>
   </div>
-  {#if before && (accounts.length > 0 || linkedBefore.length > 0)}
-    <ListField
-      label="Accounts"
-      bind:values={linked}
-      known={accounts}
-      placeholder="Link an account"
-      hint="Accounts of your authorization server that belong to {before.name}. Until you link an account, Troupe lists the account as a separate user."
-    />
-  {/if}
 </FormDialog>

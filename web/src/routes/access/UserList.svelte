@@ -1,36 +1,41 @@
 <script lang="ts">
   import Bot from "@lucide/svelte/icons/bot";
-  import EllipsisVertical from "@lucide/svelte/icons/ellipsis-vertical";
   import Plus from "@lucide/svelte/icons/plus";
   import UserIcon from "@lucide/svelte/icons/user";
   import Users from "@lucide/svelte/icons/users";
   import { accessRules, groups, users } from "$lib/access/api";
   import { listRule, listText, ownList } from "$lib/access/server-lists";
+  import { path } from "$lib/api";
+  import { write } from "$lib/changes/write";
   import { now } from "$lib/clock.svelte";
   import { clientHref } from "$lib/console/addresses";
   import { moment } from "$lib/format";
-  import { polled } from "$lib/polled.svelte";
+  import { plainWarning } from "$lib/messages";
+  import { followed, polled } from "$lib/polled.svelte";
   import { addsFromAddress, param } from "$lib/query";
   import { session } from "$lib/session.svelte";
   import { toasts } from "$lib/toasts.svelte";
   import type { User } from "$lib/types";
-  import Confirm from "../../components/Confirm.svelte";
+  import ConfirmChange from "../../components/ConfirmChange.svelte";
   import Empty from "../../components/Empty.svelte";
   import Managed from "../../components/Managed.svelte";
-  import Menu from "../../components/Menu.svelte";
   import Pending from "../../components/Pending.svelte";
   import RowsFooter from "../../components/RowsFooter.svelte";
   import QuerySearch from "../../components/QuerySearch.svelte";
+  import RowMenu from "../../components/RowMenu.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
   import Table from "../../components/Table.svelte";
+  import WithCode from "../../components/WithCode.svelte";
+  import HistoryDialog from "./HistoryDialog.svelte";
   import InviteUser from "./InviteUser.svelte";
+  import LinkedAccounts from "./LinkedAccounts.svelte";
   import NewKey from "./NewKey.svelte";
   import UserDialog from "./UserDialog.svelte";
 
   const ROWS = 100;
   /** How the names of accounts of the authorization server begin. */
   const ACCOUNT = "oauth:";
-  const list = polled(() => null, async (signal) => {
+  const list = followed(async (signal) => {
     const [all, known, rules] = await Promise.all([users.list({ signal }), groups.list({ signal }), accessRules.list({ signal })]);
     return { users: all, groups: known, rules };
   });
@@ -41,6 +46,8 @@
   let inviting = $state<string | null>(null);
   let owner = $state<string | null>(null);
   let deactivating = $state<string | null>(null);
+  let linking = $state<string | null>(null);
+  let tracing = $state<string | null>(null);
   let removing = $state<string | null>(null);
   /** The user who was just added. The dialog for the invitation or key would cover a passing notice about servers that stay closed. */
   let newest = $state<string | null>(null);
@@ -55,24 +62,39 @@
     return (list.data?.users ?? []).filter((user) => [user.name, user.kind, user.role, ...user.member_of].join(" ").toLowerCase().includes(words));
   });
 
+  const unlinked = $derived((list.data?.users ?? []).filter((user) => user.created_by.startsWith(ACCOUNT)).map((user) => user.name));
+  const linked = $derived(list.data?.users.find((user) => user.name === linking));
+
   /** The first thing that a new user needs: a person a link, a program a key. */
-  function added(user: User) {
+  function saved(user?: User) {
     list.read();
+    if (!user) return;
     newest = user.name;
     if (user.kind === "person") inviting = user.name;
     else owner = user.name;
   }
-  async function setDeactivated(name: string, is_deactivated: boolean) {
-    await users.change(name, { is_deactivated });
-    list.read();
-  }
+  const deactivation = (name: string, is_deactivated: boolean) => ({ method: "PATCH", path: path`/users/${name}`, body: { is_deactivated } }) as const;
   async function activate(name: string) {
     try {
-      await setDeactivated(name, false);
+      await write({ subject: `user ${name}`, action: "Activate", request: deactivation(name, false) });
+      list.read();
       toasts.ok(`${name} activated`);
     } catch (error) {
       toasts.failed("User not activated", error);
     }
+  }
+  function changesOf(user: User, isExpired: boolean) {
+    const { name, is_deactivated = false, accounts = [] } = user;
+    const isActive = !isExpired && !is_deactivated;
+    return {
+      Edit: () => (editing = user),
+      "Change end date": isExpired && (() => (editing = user)),
+      "Create invitation link": isActive && (() => (inviting = name)),
+      "Create key": isActive && (() => (owner = name)),
+      "Linked accounts": (accounts.length > 0 || unlinked.some((other) => other !== name)) && (() => (linking = name)),
+      Deactivate: !is_deactivated && (() => (deactivating = name)),
+      Activate: is_deactivated && !isExpired && (() => activate(name)),
+    };
   }
 </script>
 
@@ -83,11 +105,11 @@
 
 {#if closed.data?.length}
   <div role="status" class="bg-warn-soft border-warn/40 mb-4 space-y-1 rounded-lg border p-3 text-sm break-words">
-    {#each closed.data as warning, index (index)}<p>{warning}</p>{/each}
+    {#each closed.data as warning, index (index)}<p><WithCode text={plainWarning(warning)} /></p>{/each}
     <a class="link underline" href="#/access/rules">Access rules</a>
   </div>
 {/if}
-<section class="panel" aria-label="Users" aria-busy={list.loading}>
+<section class="panel" aria-label="Users" aria-busy={list.loading && !list.data}>
   {#if !list.data}
     <Pending error={list.error} what="users" again={list.read} />
   {:else if found.length === 0}
@@ -114,17 +136,17 @@
         {#each found.slice(0, rows) as user (user.id)}
           {const memberships = $derived(user.member_of)}
           {const servers = $derived(ownList(list.data.rules, `user:${user.name}`)?.except_servers)}
-          {const hasEnded = $derived(user.expires_at != null && Date.parse(user.expires_at) <= now())}
+          {const isExpired = $derived(user.expires_at != null && Date.parse(user.expires_at) <= now())}
           <tr>
             <td class="w-full max-w-0 min-w-40 sm:w-1/3">
               <span class="flex items-center gap-2">
                 {#if user.kind === "program"}<Bot class="text-muted size-4 shrink-0" aria-label="Program" />{:else}<UserIcon class="text-muted size-4 shrink-0" aria-label="Person" />{/if}
-                <a class={["link truncate font-medium", (user.is_deactivated || hasEnded) && "text-muted"]} href={clientHref(user.name)} title={user.name}>{user.name}</a>
+                <a class={["link truncate font-medium", (user.is_deactivated || isExpired) && "text-muted"]} href={clientHref(user.name)} title={user.name}>{user.name}</a>
                 <Managed table="users" name={user.name} />
-                {#if user.is_deactivated}<StatusBadge status="deactivated" />{:else if hasEnded}<StatusBadge status="ended" />{/if}
+                {#if isExpired}<StatusBadge status="expired" />{:else if user.is_deactivated}<StatusBadge status="deactivated" />{/if}
               </span>
               {#if servers}<span class="text-muted mt-0.5 block truncate pl-6 text-xs" title={listText(servers)}>May use {listText(servers)}</span>{/if}
-              {#if user.expires_at}<span class="text-muted mt-0.5 block pl-6 text-xs">{hasEnded ? "Ended" : "Ends"} {moment(user.expires_at)}</span>{/if}
+              {#if user.expires_at}<span class="text-muted mt-0.5 block pl-6 text-xs">{isExpired ? "Expired" : "Expires"} {moment(user.expires_at)}</span>{/if}
               {#if memberships.length > 0}<span class="text-muted mt-0.5 block truncate pl-6 text-xs sm:hidden">{memberships.join(", ")}</span>{/if}
             </td>
             <td><span class="chip">{user.role}</span></td>
@@ -134,27 +156,7 @@
             <td class="text-muted hidden lg:table-cell">{user.created_by}</td>
             <td class="num text-muted hidden whitespace-nowrap md:table-cell">{moment(user.created_at)}</td>
             <td class="w-10">
-              {#if session.may("admin")}
-                <Menu label="Actions for {user.name}" triggerClass="btn btn-quiet btn-small btn-icon">
-                  {#snippet trigger()}<EllipsisVertical class="size-4" aria-hidden="true" />{/snippet}
-                  {#snippet children(close)}
-                    {const item = "btn btn-quiet w-full justify-start"}
-                    <button type="button" class={item} onclick={() => (close(), (editing = user))}>Edit</button>
-                    {#if hasEnded}
-                      <button type="button" class={item} onclick={() => (close(), (editing = user))}>Change end date</button>
-                    {:else if !user.is_deactivated}
-                      <button type="button" class={item} onclick={() => (close(), (inviting = user.name))}>Create invitation link</button>
-                      <button type="button" class={item} onclick={() => (close(), (owner = user.name))}>Create key</button>
-                    {/if}
-                    {#if !user.is_deactivated}
-                      <button type="button" class={item} onclick={() => (close(), (deactivating = user.name))}>Deactivate</button>
-                    {:else if !hasEnded}
-                      <button type="button" class={item} onclick={() => (close(), activate(user.name))}>Activate</button>
-                    {/if}
-                    <button type="button" class="{item} text-bad" onclick={() => (close(), (removing = user.name))}>Remove</button>
-                  {/snippet}
-                </Menu>
-              {/if}
+              <RowMenu name={user.name} actions={{ ...(session.may("admin") && changesOf(user, isExpired)), History: () => (tracing = user.name), Remove: session.may("admin") && (() => (removing = user.name)) }} />
             </td>
           </tr>
         {/each}
@@ -166,33 +168,23 @@
 
 {#if adding || editing}
   {const names = $derived((list.data?.groups ?? []).map((group) => group.name))}
-  {const accounts = $derived((list.data?.users ?? []).filter((user) => user.created_by.startsWith(ACCOUNT) && user !== editing).map((user) => user.name))}
-  <UserDialog user={editing} groups={names} {accounts} rules={list.data?.rules ?? []} onclose={() => ((adding = false), (editing = null))} onsaved={editing ? list.read : added} />
+  <UserDialog user={editing} groups={names} rules={list.data?.rules ?? []} onclose={() => ((adding = false), (editing = null))} onsaved={saved} />
 {/if}
+{#if linked}<LinkedAccounts user={linked} unlinked={unlinked.filter((name) => name !== linking)} onchanged={list.read} onclose={() => (linking = null)} />{/if}
+{#if tracing}<HistoryDialog name={tracing} object="users/{tracing}" onclose={() => (tracing = null)} />{/if}
 {#if inviting}<InviteUser name={inviting} onclose={() => (inviting = null)} />{/if}
 {#if owner}<NewKey {owner} onclose={() => (owner = null)} />{/if}
 {#if deactivating}
   {const name = $derived(deactivating)}
-  <Confirm title="Deactivate {name}" action="Deactivate" onclose={() => (deactivating = null)} onconfirm={() => setDeactivated(name, true)}>
+  <ConfirmChange title="Deactivate {name}" action="Deactivate" onclose={() => (deactivating = null)} request={deactivation(name, true)} ondone={list.read}>
     <Managed table="users" {name} warns />
-    <p>All nodes refuse the keys, sessions and accounts of {name} and close open connections. You can activate {name} again at any time.</p>
-  </Confirm>
+    <p>All nodes refuse the keys, sessions and accounts of {name} and close open connections. {name === session.me?.user ? "Only another administrator can activate you again." : `You can activate ${name} again at any time.`}</p>
+  </ConfirmChange>
 {/if}
 {#if removing}
   {const name = $derived(removing)}
-  <Confirm
-    title="Remove {name}"
-    action="Remove"
-    typed={name}
-    onclose={() => (removing = null)}
-    onconfirm={async () => {
-      const removed = name; // the dialog may be closed before the response
-      await users.remove(removed);
-      toasts.ok(`${removed} removed`);
-      list.read();
-    }}
-  >
+  <ConfirmChange title="Remove {name}" action="Remove" typed={name} request={{ method: "DELETE", path: path`/users/${name}` }} isGuarded done="{name} removed" ondone={list.read} onclose={() => (removing = null)}>
     <Managed table="users" {name} warns />
     <p>The keys and sessions of {name} are removed, too. To block {name} but keep the keys, deactivate the user instead.</p>
-  </Confirm>
+  </ConfirmChange>
 {/if}

@@ -1,5 +1,6 @@
 <script lang="ts">
   // The address of a guard's webhook, the secret that signs requests, and what happens without a response.
+  import { del, path, ProblemError, wasAborted } from "$lib/api";
   import { guards } from "$lib/guards/api";
   import type { GuardDraft } from "$lib/guards/guards";
   import { registry } from "$lib/registry";
@@ -18,12 +19,21 @@
     () => {}, // the current secret stays
   );
 
-  /** Stores a new secret for the guard of this name. */
-  export async function saveSecret(guard: string): Promise<void> {
-    if (draft.secret !== NEW) return;
-    const name = `guard/${guard}`;
-    await registry.setSecret(name, value);
-    draft.secret = name;
+  /** Saves a guard with its secret. A new secret replaces none, and stays only if the guard is saved. */
+  export async function withSecret(guard: string, save: (secret: string) => Promise<unknown>): Promise<unknown> {
+    if (draft.secret !== NEW) return save(draft.secret);
+    let name = `guard/${guard}`;
+    for (let number = 2; names.includes(name); number++) name = `guard/${guard}-${number}`;
+    await registry.setSecret(name, value, true);
+    try {
+      return await save(name);
+    } catch (error) {
+      // Without a response, the guard may have been saved.
+      const isRefused = wasAborted(error) || (error instanceof ProblemError && error.status >= 400 && error.status < 500);
+      if (isRefused) await del(path`/secrets/${name}`);
+      else names = [...names, name];
+      throw error;
+    }
   }
 </script>
 

@@ -28,8 +28,6 @@
   let returned = $state.raw(takePendingLogin());
   /** The server whose account was connected last. */
   let connectedAt = $state<string | null>(null);
-  /** Why servers do not accept the values that were entered, by server. */
-  let rejections = $state.raw<Record<string, string>>({});
   let disconnecting = $state.raw<ServerAccount | null>(null);
 
   const query = $derived(new URLSearchParams(router.querystring ?? ""));
@@ -45,7 +43,6 @@
     user;
     list.clear();
     connectedAt = null;
-    rejections = {};
     read();
   });
   $effect(() => {
@@ -87,10 +84,10 @@
 
   /** The server was tried with new credentials. */
   function tried(account: ServerAccount) {
-    const { [account.server]: _, ...others } = rejections;
-    rejections = account.problem ? { ...others, [account.server]: account.problem } : others;
     read();
-    if (account.problem) return;
+    if (account.is_rejected) return;
+    // The row says that the values are untested, or what else is wrong.
+    if (account.is_untested || account.problem) return closeForm();
     if (chat === null) closeForm();
     connected(account, chat);
   }
@@ -142,7 +139,7 @@
     {:else}
       <ul class="divide-line divide-y">
         {#each list.data as account (account.server)}
-          <AccountRow {account} rejection={rejections[account.server] ?? account.problem ?? undefined} onconnect={() => connect(account)} ondisconnect={() => (disconnecting = account)} />
+          <AccountRow {account} onconnect={() => connect(account)} ondisconnect={() => (disconnecting = account)} />
         {/each}
       </ul>
     {/if}
@@ -151,7 +148,7 @@
 
 {#if connecting}
   {#key connecting.server}
-    <ConnectAccount account={connecting} {user} {chat} rejection={rejections[connecting.server]} onclose={closeForm} ontried={tried} />
+    <ConnectAccount account={connecting} {user} {chat} onclose={closeForm} ontried={tried} />
   {/key}
 {/if}
 {#if disconnecting}

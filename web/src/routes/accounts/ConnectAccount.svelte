@@ -11,15 +11,12 @@
     account,
     user,
     chat,
-    rejection,
     onclose,
     ontried,
   }: {
     account: ServerAccount;
     user: string | null;
     chat: string | null;
-    /** Why the server does not accept the values that were entered last. */
-    rejection?: string;
     onclose: () => void;
     ontried: (account: ServerAccount) => void;
   } = $props();
@@ -30,6 +27,8 @@
   let clientId = $state("");
   let clientSecret = $state("");
   let scopes = $state("");
+  /** Why the server does not accept the values that were entered last. */
+  let rejection = $state<string | null>(null);
   let busy = $state(false);
   let error = $state<Error | null>(null);
   /** Values left empty stay as they are. */
@@ -44,6 +43,7 @@
       if (way === "values") {
         const tried = await accounts.enter(account.server, filled, user);
         for (const name of Object.keys(entered)) entered[name] = "";
+        rejection = tried.is_rejected ? (tried.problem ?? "") : null;
         ontried(tried);
       } else if (way === "login") {
         await leaveToLogIn(account, chat);
@@ -51,7 +51,7 @@
         const asked = scopes.split(/[\s,]+/).filter(Boolean);
         await accounts.logIn(account.server, user, { grant: "client_credentials", client_id: clientId.trim(), client_secret: clientSecret, ...(asked.length > 0 && { scopes: asked }) });
         clientSecret = "";
-        ontried({ ...account, is_connected: true });
+        ontried({ ...account, is_connected: true, is_untested: false, problem: null });
       }
     } catch (reason) {
       error = reason as Error;
@@ -103,8 +103,9 @@
     {/if}
     {#if error}
       <Problem {error} what="Account not connected" />
-    {:else if rejection && !busy}
+    {:else if rejection !== null && !busy}
       <Problem error={new Error(rejection)} what="The server does not accept these values" />
+      <p>{account.is_connected ? "Nothing was saved. Your former credentials stay in use." : "Nothing was saved."}</p>
     {/if}
   </form>
   {#snippet footer()}

@@ -6,7 +6,7 @@
   import { get, ProblemError } from "$lib/api";
   import { catalogs, type EntryChoice, entered, installsAtOnce } from "$lib/catalog";
   import { serverHref } from "$lib/console/addresses";
-  import { splitCommand } from "$lib/import/command";
+  import { splitArguments } from "$lib/import/command";
   import { type Pair, recordOf } from "$lib/import/pairs";
   import { Resource } from "$lib/resource.svelte";
   import { CLOSED, PERMISSION_TEXTS, type Permission, processChange, processFormOf } from "$lib/sandbox";
@@ -88,7 +88,7 @@
   async function install() {
     // A refresh in the meantime must not change what the form shows.
     const shown = { ...choice, version: detail.data?.version, via: setup?.via };
-    const corrections = isProcess && { env: recordOf(variables), args: splitCommand(args), ...processChange(process, defaults) };
+    const corrections = isProcess && { env: recordOf(variables), args: splitArguments(args), ...processChange(process, defaults) };
     const callers = await checkShare(sharedWith);
     const server = await catalogs.install(shown, { name: name.trim() || undefined, values: entered(values), ...corrections });
     await shareServers([server.name], callers);

@@ -1,10 +1,12 @@
 <script lang="ts">
   // The catalogues, and a form to add one.
+  import { path } from "$lib/api";
   import { BUILTIN_CATALOG, catalogs, OFFICIAL_REGISTRY } from "$lib/catalog";
+  import { write } from "$lib/changes/write";
   import { textOf } from "$lib/file-text";
   import { moment, plural } from "$lib/format";
   import type { Catalog, NewCatalog } from "$lib/types";
-  import Confirm from "../../components/Confirm.svelte";
+  import ConfirmChange from "../../components/ConfirmChange.svelte";
   import Managed from "../../components/Managed.svelte";
   import Problem from "../../components/Problem.svelte";
 
@@ -30,8 +32,7 @@
   }
   function add(source: NewCatalog, chosen = name.trim() || defaultName) {
     return change(async () => {
-      if (list.some((catalog) => catalog.name === chosen)) throw new Error(`The catalogue ${chosen} already exists. Choose another name, or remove that catalogue.`);
-      await catalogs.add(chosen, source);
+      await write({ subject: `catalogue ${chosen}`, request: { method: "PUT", path: path`/catalogs/${chosen}`, body: source }, isNew: true, preview: false });
       if (!source.builtin) name = url = "";
     });
   }
@@ -87,8 +88,8 @@
 </section>
 {#if removing}
   {const name = $derived(removing)}
-  <Confirm title="Remove the catalogue {name}" action="Remove" onclose={() => (removing = null)} onconfirm={() => catalogs.remove(name).then(onchanged)}>
+  <ConfirmChange title="Remove the catalogue {name}" action="Remove" onclose={() => (removing = null)} request={{ method: "DELETE", path: path`/catalogs/${name}` }} ondone={onchanged}>
     <Managed table="catalogs" {name} warns />
     <p>The servers that were installed from this catalogue stay, but get no upgrades or warnings.</p>
-  </Confirm>
+  </ConfirmChange>
 {/if}

@@ -22,16 +22,17 @@
   let restoresFiles = $state(false);
 
   const isTested = $derived(report.data?.missing.length === 0 && !report.error);
+  const knownVersion = $derived(report.data?.to === "unknown" ? undefined : report.data?.to);
   const advised = $derived(report.error instanceof ProblemError ? report.error.sandboxRefusal : null);
 
   void send(true);
 
   async function send(dry_run: boolean) {
-    const server = name; // the dialog may be closed before the response
+    const [server, target] = [name, knownVersion]; // the dialog may be closed before the response
     await report.load(() => catalogs.upgrade(server, { undo, version, values: entered(values), sandbox, dry_run, ...(restoresFiles && { restore_files: true }) }));
     if (report.data?.missing.length) inputs = report.data.missing;
     if (dry_run || report.error) return;
-    toasts.ok(`${server} has version ${report.data?.to}`);
+    toasts.ok(target ? `${server} has version ${target}` : `${server} has its former definition`);
     ondone();
     onclose();
   }
@@ -46,12 +47,12 @@
   }
 </script>
 
-<Dialog title={undo ? `Undo the upgrade of ${name}` : `Upgrade ${name}`} {onclose} wide>
+<Dialog title={undo ? `Revert ${name}` : `Upgrade ${name}`} {onclose} wide>
   <form id="{id}-form" class="space-y-4 text-sm" onsubmit={submit}>
     <Managed table="servers" {name} warns />
     {#if report.data}
       {const { from, to, endpoint, permissions, tools, notes } = $derived(report.data)}
-      <p>From version {from} to {to}. The installed version runs until the other one has passed its test.</p>
+      <p>{from === to || [from, to].includes("unknown") ? "" : `From version ${from} to ${to}. `}The installed version runs until the other one has passed its test.</p>
       <dl class="divide-line divide-y">
         {#each Object.entries({ "Command or URL": endpoint, Inputs: report.data.inputs, Permissions: permissions, Tools: tools }) as [term, difference] (term)}
           <div class="grid gap-1 py-2 sm:grid-cols-[9rem_minmax(0,1fr)]">
@@ -79,6 +80,6 @@
   {#snippet footer()}
     <span class="text-muted mr-auto text-xs" role="status">{report.loading ? "Installing and testing the version …" : ""}</span>
     <button type="button" class="btn" onclick={onclose}>Cancel</button>
-    <button type="submit" form="{id}-form" class="btn btn-primary" disabled={report.loading}>{isTested ? `Switch to ${report.data?.to}` : "Test"}</button>
+    <button type="submit" form="{id}-form" class="btn btn-primary" disabled={report.loading}>{!isTested ? "Test" : knownVersion ? `Switch to ${knownVersion}` : "Revert"}</button>
   {/snippet}
 </Dialog>

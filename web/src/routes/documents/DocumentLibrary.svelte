@@ -23,6 +23,7 @@
   import RowsFooter from "../../components/RowsFooter.svelte";
   import Table from "../../components/Table.svelte";
   import FileTray from "../chat/FileTray.svelte";
+  import AddCollection from "./AddCollection.svelte";
   import CollectionAge from "./CollectionAge.svelte";
   import Collections from "./Collections.svelte";
   import FolderNavigation from "./FolderNavigation.svelte";
@@ -39,6 +40,7 @@
   let question = $state("");
   let removing = $state.raw<Document | null>(null);
   let opened = $state.raw<FoundPassage | null>(null);
+  let addsCollection = $state(false);
   let dropping = $state(false);
   let chosen = $state("");
   let folder = $state.raw<string[]>([]);
@@ -103,6 +105,7 @@
         </select>
       {/if}
       <input bind:this={picker} type="file" multiple accept={ACCEPTED} class="hidden" aria-hidden="true" tabindex="-1" onchange={() => give(picker.files ?? []).finally(() => (picker.value = ""))} />
+      <button type="button" class="btn" onclick={() => (addsCollection = true)}>Add collection</button>
       <button type="button" class="btn btn-primary" onclick={() => picker.click()}><Upload class="size-4" aria-hidden="true" />Add files</button>
     </header>
     <FileTray attachments={given} onreplace={replace} />
@@ -177,3 +180,4 @@
     <p>“<bdi>{document.path ?? document.name}</bdi>”{(document.version ?? 1) > 1 ? " with all its versions" : ""} is deleted permanently{readersOf(document, list.data?.collections ?? []) === "Private" ? "" : " for everyone"}. Answers that cite the document stay, but their source links stop working.</p>
   </Confirm>
 {/if}
+{#if addsCollection}<AddCollection onadded={({ name }) => ((chosen = name), (folder = []), read())} onclose={() => (addsCollection = false)} />{/if}

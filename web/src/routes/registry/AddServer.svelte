@@ -3,8 +3,10 @@
   import { push } from "svelte-spa-router";
   import { checkShare, shareServers } from "$lib/access/share";
   import { refersToAccount, valuesAfter } from "$lib/accounts/entry";
+  import { wasAborted } from "$lib/api";
   import { textOf } from "$lib/file-text";
-  import { splitCommand, suggestName } from "$lib/import/command";
+  import { commandIssue, splitCommand, suggestName } from "$lib/import/command";
+  import { checkImport, importServers } from "$lib/import/file";
   import { isComplete, newGrpcForm, sourceOf } from "$lib/import/grpc";
   import { SERVER_NAME, SERVER_NAME_RULE } from "$lib/import/name";
   import { type Pair, recordOf, withToken } from "$lib/import/pairs";
@@ -67,12 +69,13 @@
   const name = $derived(typedName ?? suggestName(source));
   const nameIssue = $derived(name === "" ? null : SERVER_NAME.test(name) ? null : SERVER_NAME_RULE);
   const urlIssue = $derived((way !== "url" && way !== "grpc") || source === "" || /^https?:\/\/[^\s/]+/.test(source) ? null : "The URL must begin with http:// or https://.");
+  const lineIssue = $derived(commandIssue(command));
   const hasTwoTokens = $derived(way === "url" && token.trim() !== "" && headers.some((header) => !header.removed && header.name.trim().toLowerCase() === "authorization"));
   const complete = $derived.by(() => {
     if (way === "file") return content.trim() !== "";
     if (way === "openapi") return (document.trim() !== "" || documentUrl.trim() !== "") && SERVER_NAME.test(name);
     if (way === "grpc") return isComplete(grpc) && urlIssue === null && SERVER_NAME.test(name);
-    const reached = way === "url" ? url.trim() !== "" && urlIssue === null && !hasTwoTokens : command.trim() !== "";
+    const reached = way === "url" ? url.trim() !== "" && urlIssue === null && !hasTwoTokens : command.trim() !== "" && lineIssue === null;
     return reached && SERVER_NAME.test(name);
   });
   const busy = $derived(testing || saving);
@@ -102,7 +105,7 @@
     const tested = revision;
     try {
       if (way === "file") {
-        const found = await registry.importFrom(content, process.isSandboxed, true);
+        const found = await checkImport({ content, sandbox: process.isSandboxed });
         if (tested === revision) preview = found;
       } else {
         const found = await registry.test(entry());
@@ -137,7 +140,7 @@
         await push(`/registry/servers/${encodeURIComponent(added.name)}`);
       }
     } catch (reason) {
-      error = reason as Error;
+      if (!wasAborted(reason)) error = reason as Error;
     } finally {
       saving = false;
     }
@@ -145,7 +148,7 @@
 
   async function importAll(callers: string[]) {
     preview = null;
-    imported = await registry.importFrom(content, process.isSandboxed);
+    imported = await importServers({ content, sandbox: process.isSandboxed });
     await shareServers(imported.names, callers);
     onadded();
   }
@@ -154,7 +157,7 @@
   async function replace(server: string) {
     const callers = await checkShare(sharedWith);
     const earlier = imported;
-    const later = await registry.importFrom(content, process.isSandboxed, false, [server]);
+    const later = await importServers({ content, sandbox: process.isSandboxed, replace: [server] });
     await shareServers(later.names, callers);
     const names = [...new Set([...(earlier?.names ?? []), ...later.names])];
     const updated_names = [...(earlier?.updated_names ?? []), ...(later.updated_names ?? [])];
@@ -229,8 +232,8 @@
     {:else if way === "command"}
       <div>
         <label class="label" for="{id}-command">Command</label>
-        <input id="{id}-command" class="field font-mono text-xs" placeholder="uvx mcp-server-time --local-timezone UTC" autocomplete="off" spellcheck="false" aria-describedby="{id}-command-hint" bind:value={command} />
-        <p id="{id}-command-hint" class="hint">Program and arguments, as in a terminal. Troupe starts the program without a shell.</p>
+        <input id="{id}-command" class="field font-mono text-xs" placeholder="uvx mcp-server-time --local-timezone UTC" autocomplete="off" spellcheck="false" aria-invalid={lineIssue ? true : undefined} aria-describedby="{id}-command-hint" bind:value={command} />
+        <p id="{id}-command-hint" class={lineIssue ? "text-bad mt-1 text-xs" : "hint"}>{lineIssue ?? "Program and arguments, with quotes as in a terminal. Troupe starts the program without a shell."}</p>
       </div>
     {/if}
 

@@ -1,16 +1,19 @@
 <script lang="ts">
   import { untrack } from "svelte";
   import { refersToAccount, valuesAfter } from "$lib/accounts/entry";
-  import { splitCommand } from "$lib/import/command";
+  import { path } from "$lib/api";
+  import { SERVER_LABELS, type ServerFields, serverFields, serverPatch, showServerValue } from "$lib/changes/server";
+  import { readFields, write } from "$lib/changes/write";
+  import { commandIssue, joinCommand, splitCommand } from "$lib/import/command";
   import { isComplete, newGrpcForm, sourceOf } from "$lib/import/grpc";
-  import { changeOf, type Pair, pairsOf } from "$lib/import/pairs";
-  import { placementChange, placementFormOf } from "$lib/placement/form";
-  import { GENERATIONS, registry, SHARING, sharingOf } from "$lib/registry";
-  import { processChange, processFormOf } from "$lib/sandbox";
+  import { type Pair, pairsOf, withChanges } from "$lib/import/pairs";
+  import { placementFields, placementFormOf } from "$lib/placement/form";
+  import { checkedPatch, GENERATIONS, registry, SHARING, sharingOf } from "$lib/registry";
+  import { processFields, processFormOf } from "$lib/sandbox";
   import { session } from "$lib/session.svelte";
   import { toasts } from "$lib/toasts.svelte";
-  import { changeOfToolTimes, type ToolTime, toolTimesOf } from "$lib/tool-times";
-  import type { Accounts, McpGeneration, ServerDetail, ServerPatch, Sharing } from "$lib/types";
+  import { recordOfToolTimes, type ToolTime, toolTimesOf } from "$lib/tool-times";
+  import type { Accounts, McpGeneration, ServerDetail, Sharing } from "$lib/types";
   import FormDialog from "../../components/FormDialog.svelte";
   import Loading from "../../components/Loading.svelte";
   import Managed from "../../components/Managed.svelte";
@@ -59,8 +62,7 @@
     const security = transport?.type === "openapi" ? valuesAfter(credentials, transport.security) : [];
     return refersToAccount([url, ...valuesAfter(pairs, transport?.headers), ...security]);
   });
-  const savedProcess = ({ operation }: ServerDetail) => processFormOf(operation.sandbox, operation.idle_stop_ms);
-  const quote = (word: string) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `"${word.replace(/(["\\])/g, "\\$1")}"`);
+  const issue = $derived(commandIssue(command));
 
   registry
     .detail(untrack(() => name))
@@ -83,10 +85,10 @@
       toolAnswerTimes = toolTimesOf(detail.operation.tool_answer_within_ms);
       const saved = detail.operation.transport;
       if (saved?.type === "stdio") {
-        command = [saved.command, ...(saved.args ?? [])].map(quote).join(" ");
+        command = joinCommand([saved.command, ...(saved.args ?? [])]);
         cwd = saved.cwd ?? "";
         pairs = pairsOf(saved.env);
-        process = savedProcess(detail);
+        process = processFormOf(detail.operation.sandbox, detail.operation.idle_stop_ms);
         placement = placementFormOf(detail.operation);
       } else if (saved) {
         url = saved.type === "openapi" ? saved.base_url : saved.url;
@@ -97,42 +99,51 @@
     })
     .catch((reason) => (error = reason));
 
-  function connectionChange(server: ServerDetail): ServerPatch {
-    const headers = changeOf(pairs);
-    if (transport?.type === "stdio") {
-      const [program = "", ...args] = splitCommand(command);
-      return { command: program, args, cwd: cwd.trim(), env: changeOf(pairs), ...processChange(process, savedProcess(server)), ...placementChange(placement, server.operation) };
-    }
-    if (transport?.type === "openapi") return { openapi: { base_url: url.trim(), security: changeOf(credentials) }, headers };
-    if (transport?.type === "grpc") return { grpc: sourceOf(grpc), headers };
-    return url.trim() === "" ? {} : { url: url.trim(), headers };
+  function connectionFields(loaded: ServerFields): Partial<ServerFields> {
+    if (transport?.type === "stdio") return { command: splitCommand(command), cwd: cwd.trim(), env: withChanges(loaded.env, pairs), ...processFields(process), ...placementFields(placement) };
+    const headers = withChanges(loaded.headers, pairs);
+    if (transport?.type !== "grpc") return { url: url.trim(), headers, security: withChanges(loaded.security, credentials) };
+    const { url: _, ...methods } = sourceOf(grpc);
+    const isKept = grpc.definition === (transport.descriptors ? "saved" : "reflection");
+    return { url: grpc.url.trim(), headers, methods: isKept ? null : methods };
   }
 
   async function save() {
     if (!server) return;
-    const change: ServerPatch = {
-      ...(title !== (server.title ?? "") && { title: title.trim() }),
-      ...(description !== server.description && { description: description.trim() }),
-      labels: labels.split(",").map((label) => label.trim()).filter(Boolean),
-      ...(owner.trim() !== "" && { owner: owner.trim() }),
+    const [saved, loaded, done, close] = [server.name, serverFields(server), onsaved, onclose];
+    const edited: ServerFields = {
+      ...loaded,
+      ...(title !== loaded.title && { title: title.trim() }),
+      ...(description !== loaded.description && { description: description.trim() }),
+      ...(labels !== loaded.labels.join(", ") && { labels: labels.split(",").map((label) => label.trim()).filter(Boolean) }),
+      owner: owner.trim() || loaded.owner,
       calls_max: callsMax ?? 0,
-      ...(sharing !== "" && sharing !== sharingOf(server) && { sharing }),
-      ...(generation !== (server.operation.generation ?? "auto") && { generation }),
-      ...(isAdmin && { accounts: isPersonal ? "personal" : accounts, ...connectionChange(server) }),
+      sharing,
+      generation,
+      ...(isAdmin && { accounts: isPersonal ? "personal" : accounts, ...connectionFields(loaded) }),
       call_timeout_ms: timeout ?? 0,
       start_timeout_ms: startTimeout ?? 0,
-      tool_timeouts_ms: changeOfToolTimes(server.operation.tool_timeouts_ms, toolTimes),
+      tool_timeouts_ms: recordOfToolTimes(toolTimes),
       answer_within_ms: answerWithin ?? 0,
-      tool_answer_within_ms: changeOfToolTimes(server.operation.tool_answer_within_ms, toolAnswerTimes),
+      tool_answer_within_ms: recordOfToolTimes(toolAnswerTimes),
     };
-    await registry.changeChecked(name, change);
-    toasts.ok(`${server.name} saved`);
-    onsaved();
-    onclose();
+    await write({
+      subject: `server ${saved}`,
+      loaded,
+      edited,
+      read: readFields(path`/servers/${saved}`, serverFields),
+      request: (wanted, present) => checkedPatch(saved, serverPatch(wanted, present)),
+      rules: { isWhole: ([field]) => field === "command" },
+      labels: SERVER_LABELS,
+      show: showServerValue,
+    });
+    toasts.ok(`${saved} saved`);
+    done();
+    close();
   }
 </script>
 
-<FormDialog title="Edit {name}" {onclose} wide action="Save" disabled={!server || (isAdmin && transport?.type === "grpc" && !isComplete(grpc))} onsubmit={save}>
+<FormDialog title="Edit {name}" {onclose} wide action="Save" disabled={!server || issue !== null || (isAdmin && transport?.type === "grpc" && !isComplete(grpc))} onsubmit={save}>
   {#if error}
     <Problem {error} />
   {:else if !server}
@@ -144,7 +155,8 @@
     {:else if transport?.type === "stdio"}
       <div>
         <label class="label" for="{id}-command">Command</label>
-        <input id="{id}-command" class="field font-mono text-xs" autocomplete="off" spellcheck="false" required bind:value={command} />
+        <input id="{id}-command" class="field font-mono text-xs" autocomplete="off" spellcheck="false" required aria-invalid={issue ? true : undefined} aria-describedby="{id}-command-issue" bind:value={command} />
+        <p id="{id}-command-issue" class="text-bad mt-1 text-xs empty:hidden">{issue}</p>
       </div>
       <div>
         <label class="label" for="{id}-cwd">Working directory</label>

@@ -1,12 +1,16 @@
 <script lang="ts">
   // What an import did or would do, with fields for the values that are missing.
   import { SvelteMap } from "svelte/reactivity";
+  import { path, wasAborted } from "$lib/api";
+  import { write } from "$lib/changes/write";
   import { plural } from "$lib/format";
+  import { plainMessage } from "$lib/messages";
   import { registry } from "$lib/registry";
   import { reveal } from "$lib/reveal";
   import { toasts } from "$lib/toasts.svelte";
   import type { ImportReport } from "$lib/types";
   import Problem from "../../components/Problem.svelte";
+  import WithCode from "../../components/WithCode.svelte";
 
   let { report, isPreview = false, onadded, onreplace }: { report: ImportReport; isPreview?: boolean; onadded?: () => void; onreplace?: (server: string) => Promise<void> } = $props();
 
@@ -42,7 +46,7 @@
       await onreplace?.(server);
       saved = false;
     } catch (reason) {
-      replaceError = reason as Error;
+      if (!wasAborted(reason)) replaceError = reason as Error;
     } finally {
       saving = false;
     }
@@ -56,7 +60,7 @@
     error = null;
     try {
       for (const { name } of missing) await registry.setSecret(name, values.get(name) ?? "");
-      for (const name of servers) await registry.enable(name);
+      for (const name of servers) await write({ subject: `server ${name}`, request: { method: "PATCH", path: path`/servers/${name}`, body: { enabled: true } }, preview: false });
       toasts.ok(`${plural(servers.length, "server")} enabled`);
       saved = true;
       onadded?.();
@@ -79,7 +83,7 @@
       {#each report.rejected as rejected (rejected.index)}
         {const server = $derived(rejected.would_replace)}
         <li class="text-bad break-words">
-          {rejected.name || `entry ${rejected.index}`}: {rejected.reason}{server ? "." : ""}
+          {rejected.name || `entry ${rejected.index}`}: <WithCode text={plainMessage(rejected.reason)} />{server ? "." : ""}
           {#if server && onreplace}
             <button type="button" class="btn ml-1" disabled={saving} onclick={() => replace(server)}>Replace {server}</button>
           {:else if server}
@@ -87,7 +91,7 @@
           {/if}
         </li>
       {/each}
-      {#each serversByNote as [note, servers] (note)}<li class="text-muted break-words">{servers.join(", ")}: {note}</li>{/each}
+      {#each serversByNote as [note, servers] (note)}<li class="text-muted break-words">{servers.join(", ")}: <WithCode text={plainMessage(note)} /></li>{/each}
     </ul>
   {/if}
   {#if replaceError}<Problem error={replaceError} />{/if}

@@ -1,8 +1,8 @@
 <script lang="ts">
   // What the sandbox has refused and still does not allow.
-  import { registry } from "$lib/registry";
+  import { path } from "$lib/api";
   import { allowing, PERMISSION_TEXTS, type Permission } from "$lib/sandbox";
-  import Confirm from "../../components/Confirm.svelte";
+  import ConfirmChange from "../../components/ConfirmChange.svelte";
   import Managed from "../../components/Managed.svelte";
 
   let { name, refused, onchanged }: { name: string; refused: Permission[]; onchanged: () => void } = $props();
@@ -25,9 +25,9 @@
 {/if}
 {#if chosen}
   {const permission = $derived(chosen)}
-  <Confirm title="Add a permission to {name}" action="Allow" danger={false} onclose={() => (chosen = null)} onconfirm={() => registry.change(name, { sandbox: allowing(permission) }).then(onchanged)}>
+  <ConfirmChange title="Add a permission to {name}" action="Allow" danger={false} onclose={() => (chosen = null)} request={{ method: "PATCH", path: path`/servers/${name}`, body: { sandbox: allowing(permission) } }} ondone={onchanged}>
     <Managed table="servers" {name} warns />
     <p class="break-words">{PERMISSION_TEXTS[permission.kind]} <code class="font-mono text-xs">{permission.value}</code></p>
     <p>The server or one of its callers has chosen this {permission.kind === "host" ? "host" : "path"}. Allow only what the server needs for its purpose. The server restarts.</p>
-  </Confirm>
+  </ConfirmChange>
 {/if}

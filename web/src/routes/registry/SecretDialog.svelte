@@ -1,18 +1,17 @@
 <script lang="ts">
-  // Sets the value of the named secret, or adds one whose name is not `taken`.
+  // Sets the value of the named secret, or adds a new one.
   import { registry } from "$lib/registry";
   import { toasts } from "$lib/toasts.svelte";
   import FormDialog from "../../components/FormDialog.svelte";
 
-  let { title, name, taken = [], onclose, onsaved }: { title: string; name?: string; taken?: string[]; onclose: () => void; onsaved: () => void } = $props();
+  let { title, name, onclose, onsaved }: { title: string; name?: string; onclose: () => void; onsaved: () => void } = $props();
 
   const id = $props.id();
   let newName = $state("");
   let value = $state("");
 
   async function save() {
-    if (!name && taken.includes(newName)) throw new Error(`The secret ${newName} already exists. Choose another name, or replace that secret.`);
-    const saved = await registry.setSecret(name ?? newName, value);
+    const saved = await registry.setSecret(name ?? newName, value, !name);
     const restarting = saved.restarted?.length ? `. Servers that restart with the new value: ${saved.restarted.join(", ")}` : "";
     toasts.ok(`${saved.name} saved${restarting}`);
     onsaved();

@@ -2,20 +2,19 @@
   import Lock from "@lucide/svelte/icons/lock";
   import Plus from "@lucide/svelte/icons/plus";
   import { readAll } from "$lib/access/api";
-  import { del, path } from "$lib/api";
+  import { path } from "$lib/api";
   import { moment } from "$lib/format";
-  import { polled } from "$lib/polled.svelte";
+  import { followed } from "$lib/polled.svelte";
   import type { SecretInfo } from "$lib/types";
-  import Confirm from "../../components/Confirm.svelte";
+  import ConfirmChange from "../../components/ConfirmChange.svelte";
   import Empty from "../../components/Empty.svelte";
-  import Loading from "../../components/Loading.svelte";
-  import Problem from "../../components/Problem.svelte";
+  import Pending from "../../components/Pending.svelte";
   import RowMenu from "../../components/RowMenu.svelte";
   import Table from "../../components/Table.svelte";
   import SecretDialog from "./SecretDialog.svelte";
   import SecretSources from "./SecretSources.svelte";
 
-  const secrets = polled(() => null, (signal) => readAll<SecretInfo>("/secrets", { signal }));
+  const secrets = followed((signal) => readAll<SecretInfo>("/secrets", { signal }));
   /** Without a name for a new secret. */
   let setting = $state<{ name?: string } | null>(null);
   let removing = $state<string | null>(null);
@@ -27,10 +26,8 @@
     <p class="text-muted text-xs">Secrets are stored encrypted and never shown again. To use a secret in the settings of a server, write <code class="font-mono">{"${secret:NAME}"}</code>.</p>
     <button type="button" class="btn btn-primary ml-auto" onclick={() => (setting = {})}><Plus class="size-4" aria-hidden="true" />Add secret</button>
   </div>
-  {#if secrets.error}
-    <div class="p-4"><Problem error={secrets.error} again={secrets.read} /></div>
-  {:else if !secrets.data}
-    <Loading />
+  {#if !secrets.data}
+    <Pending error={secrets.error} what="secrets" again={secrets.read} />
   {:else if secrets.data.length === 0}
     <Empty title="No secrets yet" icon={Lock}>Add passwords and tokens here, and refer to them by name in the settings of servers.</Empty>
   {:else}
@@ -55,19 +52,10 @@
 
 <SecretSources />
 
-{#if setting}<SecretDialog title={setting.name ? `Replace ${setting.name}` : "Add secret"} name={setting.name} taken={secrets.data?.map(({ name }) => name)} onclose={() => (setting = null)} onsaved={secrets.read} />{/if}
+{#if setting}<SecretDialog title={setting.name ? `Replace ${setting.name}` : "Add secret"} name={setting.name} onclose={() => (setting = null)} onsaved={secrets.read} />{/if}
 {#if removing}
   {const name = $derived(removing)}
-  <Confirm
-    title="Remove {name}"
-    action="Remove"
-    typed={name}
-    onclose={() => (removing = null)}
-    onconfirm={async () => {
-      await del(path`/secrets/${name}`);
-      secrets.read();
-    }}
-  >
-    <p>Servers that use this secret stop working until you add the secret again.</p>
-  </Confirm>
+  <ConfirmChange title="Remove {name}" action="Remove" typed={name} request={{ method: "DELETE", path: path`/secrets/${name}` }} ondone={secrets.read} onclose={() => (removing = null)}>
+    <p>Servers, models, guards and catalogues that use this secret stop working until you add the secret again.</p>
+  </ConfirmChange>
 {/if}

@@ -3,6 +3,7 @@
   import { accessRules } from "$lib/access/api";
   import { isAbout } from "$lib/access/rules";
   import { clientHref } from "$lib/console/addresses";
+  import { plainWarning } from "$lib/messages";
   import { polled } from "$lib/polled.svelte";
   import { session } from "$lib/session.svelte";
   import type { ServerCaller, ServerCallerKind } from "$lib/types";
@@ -11,6 +12,7 @@
   import Search from "../../components/Search.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
   import Table from "../../components/Table.svelte";
+  import WithCode from "../../components/WithCode.svelte";
   import RuleText from "../access/RuleText.svelte";
 
   let { name, isVirtual = false }: { name: string; isVirtual?: boolean } = $props();
@@ -25,7 +27,7 @@
     asked;
     access.clear();
   });
-  const access = polled(60_000, (signal) => Promise.all([accessRules.callers(asked, { signal }), accessRules.list({ signal })]));
+  const access = polled(15_000, (signal) => Promise.all([accessRules.callers(asked, { signal }), accessRules.list({ signal })]));
   let search = $state("");
   let callerRows = $state(FIRST_ROWS);
   let ruleRows = $state(FIRST_ROWS);
@@ -49,7 +51,7 @@
     {#snippet children([{ callers, warnings }, allRules])}
       {const found = $derived(matching(callers))}
       {const rules = $derived(allRules.filter((rule) => isAbout(rule, name)))}
-      {#each warnings as warning (warning)}<p class="text-muted px-4 py-2 text-xs first-letter:uppercase">{warning}</p>{/each}
+      {#each warnings as warning (warning)}<p class="text-muted px-4 py-2 text-xs first-letter:uppercase"><WithCode text={plainWarning(warning)} /></p>{/each}
       {#if callers.length > FIRST_ROWS || search}<div class="px-4 py-3"><Search label="Search callers and reasons" class="w-full sm:w-72" bind:value={search} /></div>{/if}
       {#if found.length === 0}
         <p class="text-muted p-4 text-sm">{callers.length > 0 ? "No matching callers." : "No current user or key may use it."}</p>

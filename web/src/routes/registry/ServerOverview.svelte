@@ -68,15 +68,15 @@
       ["Last changed", moment(server.updated_at)],
     ].flatMap(([name, value]) => (value ? { name: String(name), value } : [])),
   );
-  const connection = $derived.by(() => {
-    if (transport?.type === "stdio") return { target: [transport.command, ...(transport.args ?? [])].join(" "), about: transport.cwd && `Working directory: ${transport.cwd}` };
+  const connection = $derived.by((): { about?: string | null; notes?: string[]; source?: string } | null | undefined => {
+    if (transport?.type === "stdio") return { about: transport.cwd && `Working directory: ${transport.cwd}` };
     if (transport?.type === "openapi") {
       const { url, notes } = transport.document;
-      return { target: transport.base_url, about: `HTTP API, described by an OpenAPI document${url ? `, fetched from ${url}` : ""}`, notes, source: "OpenAPI document" };
+      return { about: `HTTP API, described by an OpenAPI document${url ? `, fetched from ${URL.canParse(url) ? new URL(url).host : "a URL"}` : ""}`, notes, source: "OpenAPI document" };
     }
-    if (transport?.type !== "grpc") return transport && { target: transport.url };
+    if (transport?.type !== "grpc") return transport && {};
     const about = `gRPC service, described by ${transport.descriptors ? "its descriptors" : "server reflection"}`;
-    return { target: transport.url, about, notes: transport.descriptors?.notes, source: "gRPC service" };
+    return { about, notes: transport.descriptors?.notes, source: "gRPC service" };
   });
   const sealed = $derived.by(() => {
     if (transport?.type === "stdio") return Object.entries(transport.env ?? {});
@@ -117,7 +117,7 @@
       <div class="panel-head"><h2>Connection</h2></div>
       <div class="space-y-3 p-4 text-sm">
         {#if connection}
-          <code class="bg-sunken border-line block break-words whitespace-pre-wrap rounded-lg border p-2 font-mono text-xs">{connection.target}</code>
+          <code class="bg-sunken border-line block break-words whitespace-pre-wrap rounded-lg border p-2 font-mono text-xs">{server.masked_target ?? server.endpoint}</code>
           {#if connection.about}<p class="text-muted text-xs wrap-anywhere">{connection.about}</p>{/if}
           {#if connection.notes?.length}
             <ul class="text-muted list-disc pl-5 text-xs" aria-label="Notes on the {connection.source}">{#each connection.notes as note (note)}<li class="break-words">{note}</li>{/each}</ul>

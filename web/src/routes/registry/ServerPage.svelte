@@ -5,6 +5,7 @@
   import { cluster } from "$lib/console/cluster.svelte";
   import { live } from "$lib/live.svelte";
   import { poll } from "$lib/poll";
+  import { FOLLOW_MS, polled } from "$lib/polled.svelte";
   import { isBuiltIn, registry, startText } from "$lib/registry";
   import { owned } from "$lib/resource.svelte";
   import { session } from "$lib/session.svelte";
@@ -15,11 +16,13 @@
   import PageFrame from "../../components/PageFrame.svelte";
   import Pending from "../../components/Pending.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
-  import UpgradeDialog from "../catalog/UpgradeDialog.svelte";
+  import History from "../access/History.svelte";
   import EditServer from "./EditServer.svelte";
   import Refusals from "./Refusals.svelte";
   import RemoveServer from "./RemoveServer.svelte";
+  import RenameServer from "./RenameServer.svelte";
   import RestartServer from "./RestartServer.svelte";
+  import RevertServer from "./RevertServer.svelte";
   import ServerLog from "./ServerLog.svelte";
   import ServerOverview from "./ServerOverview.svelte";
   import SwitchServer from "./SwitchServer.svelte";
@@ -28,7 +31,6 @@
 
   let { params }: { params?: { name?: string; tab?: string | null } } = $props();
 
-  const PLACEMENT_REFRESH_MS = 5_000;
   const name = $derived(params?.name ?? "");
   const tab = $derived(params?.tab ?? "overview");
   const server = owned<ServerDetail>();
@@ -36,15 +38,18 @@
   let removing = $state(false);
   let restarting = $state(false);
   let switching = $state.raw<{ name: string; enabled: boolean } | null>(null);
-  let undoing = $state(false);
+  let reverting = $state(false);
+  let renaming = $state(false);
   let probing = $state(false);
 
   const base = $derived(`/registry/servers/${encodeURIComponent(name)}`);
   const mayEdit = $derived(session.may("admin"));
   const mayManage = $derived(session.manages([name]));
   const mayProbe = $derived(session.may("operator") || mayManage);
-  const showsPlacement = $derived(tab === "overview" && server.data?.transport === "stdio");
   const showsRefusals = $derived(mayEdit && !!server.data?.operation.sandbox);
+  /** A definition becomes the former one by a change, or when the new one has started. */
+  const stage = $derived(mayEdit && server.data && !isBuiltIn(server.data) ? `${server.data.revision} ${server.data.status}` : null);
+  const former = polled(() => null, async (signal) => (stage ? registry.former(name, { signal }) : null));
   const offers = $derived(new Set(server.data?.capabilities ?? []));
   const tabs = $derived([
     { text: "Overview", href: base, exact: true },
@@ -52,6 +57,7 @@
     ...(offers.has("resources") ? [{ text: "Resources", href: `${base}/resources` }] : []),
     ...(offers.has("prompts") ? [{ text: "Prompts", href: `${base}/prompts` }] : []),
     ...(mayProbe ? [{ text: "Log", href: `${base}/log` }] : []),
+    ...(session.readsRecords ? [{ text: "History", href: `${base}/history` }] : []),
     { text: "Manifest", href: `${base}/manifest` },
   ]);
 
@@ -74,8 +80,8 @@
       read,
     ),
   );
-  // Refusals, moves and copies of files send no events.
-  $effect(() => (showsPlacement || showsRefusals ? poll(PLACEMENT_REFRESH_MS, read, server) : undefined));
+  // Events have neither the settings, nor refusals, moves and copies of files.
+  $effect(() => poll(FOLLOW_MS, read, server));
 
   function read() {
     void server.load((signal) => registry.detail(name, { signal }));
@@ -104,7 +110,8 @@
         {#if session.readsRecords}<a class="btn btn-small h-8" href="#{callsAddress({ server: name })}">Call records</a>{/if}
         {#if mayManage}
           <button type="button" class="btn btn-small h-8" onclick={() => (switching = { name, enabled: !server.data?.enabled })}>{server.data.enabled ? "Disable" : "Enable"}</button>
-          {#if mayEdit && (server.data.operation.origin?.previous || server.data.operation.last_upgrade)}<button type="button" class="btn btn-small h-8" onclick={() => (undoing = true)}>Undo upgrade</button>{/if}
+          {#if former.data}<button type="button" class="btn btn-small h-8" onclick={() => (reverting = true)}>Revert</button>{/if}
+          {#if mayEdit}<button type="button" class="btn btn-small h-8" onclick={() => (renaming = true)}>Rename</button>{/if}
           <button type="button" class="btn btn-small h-8" onclick={() => (editing = true)}>Edit</button>
           {#if mayEdit}<button type="button" class="btn btn-small btn-danger h-8" onclick={() => (removing = true)}>Remove</button>{/if}
         {/if}
@@ -121,6 +128,8 @@
     {#key `${name}/${tab}`}<TryList {name} kind={tab} hasRecords={mayEdit} />{/key}
   {:else if tab === "log" && mayProbe}
     {#key name}<ServerLog {name} />{/key}
+  {:else if tab === "history" && session.readsRecords}
+    <section class="panel px-4 py-2" aria-label="History of {name}">{#key `${name} ${server.data.revision}`}<History object="servers/{name}" />{/key}</section>
   {:else}
     <section class="panel">
       <div class="panel-head"><h2>server.json</h2><span class="text-muted text-xs">version {server.data.version}{server.data.versions.length > 1 ? ` of ${server.data.versions.length}` : ""}</span></div>
@@ -131,6 +140,7 @@
 
 {#if editing}<EditServer {name} onclose={() => (editing = false)} onsaved={read} />{/if}
 {#if switching}<SwitchServer {...switching} onclose={() => (switching = null)} onchanged={read} />{/if}
-{#if undoing}<UpgradeDialog {name} undo onclose={() => (undoing = false)} ondone={read} />{/if}
+{#if reverting}<RevertServer {name} onclose={() => (reverting = false)} ondone={read} />{/if}
+{#if renaming}<RenameServer {name} onclose={() => (renaming = false)} onrenamed={(renamed) => push(`/registry/servers/${encodeURIComponent(renamed)}`)} />{/if}
 {#if restarting}<RestartServer {name} onclose={() => (restarting = false)} />{/if}
 {#if removing}<RemoveServer {name} onclose={() => (removing = false)} onremoved={() => push("/registry")} />{/if}

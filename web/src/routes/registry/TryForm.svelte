@@ -8,19 +8,26 @@
     marks: string[];
     definition: unknown;
   };
+
+  function cancelCall(id: string) {
+    del(path`/calls/${id}`).then(() => toasts.ok("Call cancelled"), (error) => toasts.failed("Call not cancelled", error));
+  }
 </script>
 
 <script lang="ts">
   import Play from "@lucide/svelte/icons/play";
   import Square from "@lucide/svelte/icons/square";
   import { tick, untrack } from "svelte";
-  import { get, wasAborted } from "$lib/api";
+  import { del, get, path, wasAborted } from "$lib/api";
+  import { del, path } from "$lib/api";
   import { exactInteger } from "$lib/approvals/arguments";
   import { duration } from "$lib/format";
   import { isToolError } from "$lib/mcp";
   import type { OfferSource, RecordedCall } from "$lib/offers";
   import { fieldOf, initialValue, issuesOf, type Issue } from "$lib/schema/field";
   import { session } from "$lib/session.svelte";
+  import { toasts } from "$lib/toasts.svelte";
+  import { toasts } from "$lib/toasts.svelte";
   import type { CallInFlight, CallToolResponse, Page } from "$lib/types";
   import Content from "../../components/Content.svelte";
   import JsonView from "../../components/JsonView.svelte";
@@ -106,6 +113,13 @@
     const isOfTool = ({ server, name }: CallInFlight) => offer.key === name || offer.key === `${server}__${name}`;
     continuing = own?.items.filter((call) => isOfTool(call) && (call.state === "running" || call.state === "waiting_for_approval")) ?? [];
   }
+
+  function cancelCall(call: CallInFlight) {
+    del(path`/calls/${call.long_call ?? ""}`).then(
+      () => (continuing = continuing.filter((other) => other !== call)),
+      (error) => toasts.failed("Call not cancelled", error),
+    );
+  }
 </script>
 
 <div class="space-y-4">
@@ -143,8 +157,8 @@
   <div aria-live="polite">
     {#each continuing as call (call.long_call)}
       <p class="text-muted mb-4 text-sm">
-        A call of {call.name} at {call.server} continues. To get its result, call the tool again with the same arguments, or run <code>troupe call show {call.long_call}</code>. To cancel it, run
-        <code>troupe call cancel {call.long_call}</code>.
+        A call of {call.name} at {call.server} continues. To get its result, call the tool again with the same arguments.
+        <button type="button" class="btn btn-small ml-1" onclick={() => cancelCall(call)}>Cancel this call</button>
       </p>
     {/each}
     {#if error}

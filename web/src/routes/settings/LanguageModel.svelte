@@ -1,10 +1,12 @@
 <script lang="ts">
-  import { del, get, path } from "$lib/api";
+  import { get, path } from "$lib/api";
   import { count } from "$lib/format";
+  import { poll } from "$lib/poll";
+  import { FOLLOW_MS } from "$lib/polled.svelte";
   import { Resource } from "$lib/resource.svelte";
   import { toasts } from "$lib/toasts.svelte";
   import type { LanguageModel, LanguageModelStatus } from "$lib/types";
-  import Confirm from "../../components/Confirm.svelte";
+  import ConfirmChange from "../../components/ConfirmChange.svelte";
   import Loading from "../../components/Loading.svelte";
   import Managed from "../../components/Managed.svelte";
   import Problem from "../../components/Problem.svelte";
@@ -27,9 +29,12 @@
     if (!loading) return;
     form ??= {};
     // A failed request is repeated at the next interval.
-    const poll = setInterval(() => get<LanguageModelStatus>("/language-model").then(tried, () => {}), POLL_MS);
-    return () => clearInterval(poll);
+    const timer = setInterval(() => get<LanguageModelStatus>("/language-model").then(tried, () => {}), POLL_MS);
+    return () => clearInterval(timer);
   });
+
+  // An error would replace an open form.
+  $effect(() => poll(FOLLOW_MS, () => !form && models.length > 0 && read(), status));
 
   function read() {
     void status.load((signal) => get<LanguageModelStatus>("/language-model", {}, { signal }));
@@ -103,17 +108,8 @@
 
 {#if disconnecting !== null}
   {const name = $derived(disconnecting)}
-  <Confirm
-    title="Disconnect {name}"
-    action="Disconnect"
-    onclose={() => (disconnecting = null)}
-    onconfirm={async () => {
-      await del(path`/language-models/${name}`);
-      form = null;
-      read();
-    }}
-  >
+  <ConfirmChange title="Disconnect {name}" action="Disconnect" request={{ method: "DELETE", path: path`/language-models/${name}` }} ondone={() => ((form = null), read())} onclose={() => (disconnecting = null)}>
     <Managed table="language_models" {name} warns />
     <p>Troupe deletes the API key. {models.length > 1 ? "Conversations with this model continue with the default model." : "Without a language model, Troupe answers only simple questions."}</p>
-  </Confirm>
+  </ConfirmChange>
 {/if}

@@ -1,7 +1,8 @@
 <script lang="ts">
   // Connects a language model, or changes a connected one. Troupe tests the model first.
   import { untrack } from "svelte";
-  import { get, post } from "$lib/api";
+  import { get, ProblemError, wasAborted } from "$lib/api";
+  import { write } from "$lib/changes/write";
   import { Resource } from "$lib/resource.svelte";
   import type { ConnectLanguageModel, LanguageModel, LanguageModelStatus, LocalModelServer, ModelApi } from "$lib/types";
   import Managed from "../../components/Managed.svelte";
@@ -46,6 +47,34 @@
       throw new Error('The extra request members must be a JSON object, such as {"reasoning_effort": "low"}.');
     }
   }
+  function fieldsOf({ url, model, name, api, extra, context_override, prices }: LanguageModel | ConnectLanguageModel): ConnectLanguageModel {
+    const cost = prices ? { ...prices, cached_input: prices.cached_input ?? undefined } : undefined;
+    return { url, model, name, api: api ?? undefined, extra: extra ?? undefined, context_override: context_override ?? undefined, prices: cost };
+  }
+  async function writeModel(wanted: ConnectLanguageModel): Promise<LanguageModelStatus> {
+    const common = { subject: `model ${before?.name}`, preview: false } as const;
+    const request = (body: ConnectLanguageModel) => ({ method: "POST", path: "/language-models", body }) as const;
+    if (!before || (wanted.name || wanted.model) !== before.name) return write({ ...common, request: request(wanted), isNew: true });
+    const readStatus = () => get<LanguageModelStatus>("/language-model");
+    const saved = await write<ConnectLanguageModel, LanguageModelStatus>({
+      ...common,
+      loaded: fieldsOf(before),
+      // With a key, even an empty one, the form always differs from the stored model, so that saving tests the model again.
+      edited: { ...fieldsOf(wanted), api_key: wanted.api_key },
+      async read() {
+        const present = (await readStatus()).models?.find(({ name }) => name === before.name);
+        if (!present) throw new ProblemError(404, `There is no model ${before.name}.`);
+        return { fields: fieldsOf(present) };
+      },
+      request(merged) {
+        if (merged.api_key && merged.url !== wanted.url) throw new Error(`Another person has changed the URL to ${merged.url}, so your API key was not sent. Open the form again.`);
+        return request(merged);
+      },
+      restore: request,
+      labels: { url: "URL", api: "API" },
+    });
+    return saved ?? readStatus();
+  }
   async function connect(event: SubmitEvent) {
     event.preventDefault();
     connecting = true;
@@ -53,9 +82,9 @@
     try {
       const wanted: ConnectLanguageModel = { url, model, name, api_key: key, api: api || undefined, extra: members(), context_override: context ?? undefined };
       if (Object.values(prices).some((price) => price != null)) wanted.prices = { input: prices.input ?? 0, cached_input: prices.cached_input ?? undefined, output: prices.output ?? 0 };
-      onstatus(await post<LanguageModelStatus>("/language-models", wanted));
+      onstatus(await writeModel(wanted));
     } catch (reason) {
-      error = reason as Error;
+      if (!wasAborted(reason)) error = reason as Error;
     } finally {
       connecting = false;
     }
@@ -107,7 +136,7 @@
       <div>
         <label class="label" for="{id}-name">Name in the chat</label>
         <input id="{id}-name" class="field" placeholder={model} autocomplete="off" spellcheck="false" bind:value={name} />
-        <p class="hint">Optional. A model of the same name is replaced.</p>
+        <p class="hint">{before ? "With another name, a second model is added." : "Optional."}</p>
       </div>
     {/if}
   </div>

@@ -2,9 +2,11 @@
   // A key and a configuration for one client, and a tick at its first request.
   import CircleCheck from "@lucide/svelte/icons/circle-check";
   import { keys } from "$lib/access/api";
-  import { get } from "$lib/api";
+  import { knownVirtualServers } from "$lib/access/known";
+  import { get, path } from "$lib/api";
   import { type Client, CLIENTS, HOSTED_CLIENTS, type HostedClient } from "$lib/clients";
   import { polled } from "$lib/polled.svelte";
+  import { param, setParams } from "$lib/query";
   import { Resource } from "$lib/resource.svelte";
   import { session } from "$lib/session.svelte";
   import type { CreatedKey, KeyInfo, Page } from "$lib/types";
@@ -13,11 +15,19 @@
   import Problem from "../../components/Problem.svelte";
   import HostedSteps from "./HostedSteps.svelte";
 
+  const KEY_NAME_MAX = 64;
   const base = session.addressOf("/").replace(/\/$/, "");
-  const choices = [...HOSTED_CLIENTS, ...CLIENTS];
+  const virtual = $derived(param("virtual"));
+  const url = $derived(base + (virtual ? path`/mcp/virtual/${virtual}` : "/mcp"));
+  const known = polled(() => null, knownVirtualServers);
+  const virtualNames = $derived([...new Set([...(known.data ?? []), virtual])].filter(Boolean));
+  const choices = $derived([...HOSTED_CLIENTS, ...CLIENTS.filter(({ reachesOnlyAll }) => !(virtual && reachesOnlyAll))]);
   const created = new Resource<CreatedKey>();
-  let client = $state.raw<Client | HostedClient>(CLIENTS[0]);
-  let name = $derived(`${client.name} of ${session.me?.name}`);
+  let chosen = $state.raw<Client | HostedClient>(CLIENTS[0]);
+  const client = $derived(choices.includes(chosen) ? chosen : CLIENTS[0]);
+  let name = $derived(`${client.name} of ${session.me?.name}${virtual && ` for ${virtual}`}`.slice(0, KEY_NAME_MAX));
+  /** The name that was asked for. The node gives another one if a key of another user has it. */
+  let createdAs = $state("");
 
   const isUsed = polled(1_000, async (signal) => {
     const key = created.data;
@@ -26,7 +36,13 @@
 
   function create(event: SubmitEvent) {
     event.preventDefault();
-    void created.load(() => keys.add({ name: name.trim(), role: "user", for_caller: true }));
+    createdAs = name.trim();
+    void created.load(() => keys.add({ name: name.trim(), role: "user", for_caller: true, ...(virtual && { scope: { virtual_servers: [virtual] } }) }));
+  }
+  function chooseServers(name: string) {
+    // The key works only at the address for which it was created.
+    created.clear();
+    setParams({ virtual: name });
   }
 </script>
 
@@ -34,24 +50,33 @@
 <div class="h-full overflow-y-auto">
   <div class="mx-auto max-w-3xl space-y-4 p-4 text-sm md:p-6">
     <h1>Connect a client</h1>
-    <p class="text-muted">A client reaches the tools of all your servers at one address. Each client signs in or gets an API key of its own, with the role user.</p>
+    <p class="text-muted">{virtual ? `A client reaches the tools of ${virtual}, and a key from this page works only there. If your client is not listed, choose “Other MCP client”.` : "A client reaches the tools of all your servers at one address."} Each client signs in or gets an API key of its own, with the role user.</p>
     <form class="panel flex flex-wrap items-end gap-3 p-4" onsubmit={create}>
       <div class="flex-1 basis-48">
         <label class="label" for="client">Client</label>
-        <select id="client" class="field" bind:value={client}>{#each choices as choice (choice.name)}<option value={choice}>{choice.name}</option>{/each}</select>
+        <select id="client" class="field" bind:value={() => client, (choice) => (chosen = choice)}>{#each choices as choice (choice.name)}<option value={choice}>{choice.name}</option>{/each}</select>
       </div>
+      {#if virtualNames.length > 0}
+        <div class="flex-1 basis-48">
+          <label class="label" for="servers">Servers</label>
+          <select id="servers" class="field" bind:value={() => virtual, chooseServers}>
+            <option value="">All my servers</option>
+            {#each virtualNames as name (name)}<option value={name}>Virtual server {name}</option>{/each}
+          </select>
+        </div>
+      {/if}
       {#if "configuration" in client}
         <div class="flex-1 basis-48"><label class="label" for="key-name">Name of the key</label><input id="key-name" class="field" required autocomplete="off" bind:value={name} /></div>
-        <button type="submit" class="btn btn-primary" disabled={created.loading || created.data?.name === name.trim()}>Create key</button>
+        <button type="submit" class="btn btn-primary" disabled={created.loading || (created.data && createdAs === name.trim())}>Create key</button>
       {/if}
     </form>
     {#if "steps" in client}
-      <HostedSteps {client} url="{base}/mcp" />
+      <HostedSteps {client} {url} />
     {:else}
       {#if created.error}<Problem error={created.error} what="The key was not created" />{/if}
       <section class="panel space-y-3 p-4" aria-label="Configuration">
         <p class="break-words">{client.place}. Then restart the client.</p>
-        <CopyBox text={client.configuration(base, created.data?.key ?? "YOUR_KEY")} label="Copy configuration" />
+        <CopyBox text={client.configuration(url, created.data?.key ?? "YOUR_KEY", base)} label="Copy configuration" />
         <LocalOnly url={base} what="address" />
         <p role="status" class={["flex items-center gap-2", isUsed.data ? "text-ok font-medium" : "text-muted"]}>
           {#if isUsed.data}<CircleCheck class="size-4 shrink-0" aria-hidden="true" />{created.data?.name} is connected.
@@ -62,7 +87,7 @@
       {#if session.me?.issues_tokens}
         <section class="panel space-y-3 p-4" aria-label="Sign-in">
           <p>An MCP client that supports OAuth needs no key. Enter only this URL, and allow the connection when the client opens your browser.</p>
-          <CopyBox text="{base}/mcp" label="Copy URL" />
+          <CopyBox text={url} label="Copy URL" />
         </section>
       {/if}
     {/if}

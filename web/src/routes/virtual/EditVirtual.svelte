@@ -4,11 +4,13 @@
   import Layers from "@lucide/svelte/icons/layers";
   import { tick, untrack } from "svelte";
   import { push } from "svelte-spa-router";
+  import { path, wasAborted } from "$lib/api";
+  import { writeDefinition } from "$lib/changes/write";
   import { plural } from "$lib/format";
   import { toasts } from "$lib/toasts.svelte";
-  import type { VirtualKind } from "$lib/types";
+  import type { VirtualDetail, VirtualKind } from "$lib/types";
   import { virtualServers } from "$lib/virtual/api";
-  import { chosen, definitionOf, type Draft, type DraftItem, draftOf, emptyDraft, issuesOfDraft, moved } from "$lib/virtual/draft";
+  import { chosen, definitionOf, type Draft, type DraftItem, draftOf, emptyDraft, issuesOfDraft, keyOfItem, moved } from "$lib/virtual/draft";
   import { type Pick, serversThatAnswer, thingsOf } from "$lib/virtual/picks";
   import Empty from "../../components/Empty.svelte";
   import Loading from "../../components/Loading.svelte";
@@ -23,7 +25,7 @@
   const back = $derived(name === null ? "/registry/virtual" : `/registry/virtual/${encodeURIComponent(name)}`);
 
   let draft = $state.raw<Draft | null>(untrack(() => (name === null ? emptyDraft() : null)));
-  let taken = $state.raw<ReadonlySet<string>>(new Set());
+  let loaded: VirtualDetail | null = null;
   let error = $state.raw<Error | null>(null);
   let saving = $state(false);
   let open = $state<number | null>(null);
@@ -32,22 +34,18 @@
   let tried = $state(false);
   let form: HTMLFormElement | undefined = $state();
 
-  const issues = $derived(draft ? issuesOfDraft(draft, taken) : []);
+  const issues = $derived(draft ? issuesOfDraft(draft) : []);
   const nameIssue = $derived(tried || draft?.name !== "" ? issues.find((issue) => issue.at === "name") : undefined);
   const itemsIssue = $derived(tried ? issues.find((issue) => issue.at === "items") : undefined);
 
   void begin();
 
   async function begin() {
+    if (name === null) return;
     error = null;
     try {
-      if (name === null) {
-        const { items } = await virtualServers.list();
-        taken = new Set(items.map((server) => server.name));
-        return;
-      }
-      const { definition } = await virtualServers.detail(name);
-      draft = draftOf(name, definition);
+      loaded = await virtualServers.detail(name);
+      draft = draftOf(name, loaded.definition);
       await learn(draft.items);
     } catch (reason) {
       error = reason as Error;
@@ -104,11 +102,20 @@
     saving = true;
     error = null;
     try {
-      const kept = await virtualServers.put(draft.name, definitionOf(draft));
-      toasts.ok(kept.warnings.length === 0 ? `${kept.name} saved` : `${kept.name} saved, with ${plural(kept.warnings.length, "warning")}`);
-      await push(`/registry/virtual/${encodeURIComponent(kept.name)}`);
+      const saved = draft.name;
+      const kept = await writeDefinition({
+        subject: `virtual server ${saved}`,
+        path: path`/virtual/${saved}`,
+        fieldsOf: ({ definition }: VirtualDetail) => definitionOf(draftOf(saved, definition)),
+        loaded,
+        edited: definitionOf(draft),
+        // The value of a fixed argument is one value, also if it is a list.
+        rules: { keyOf: keyOfItem, isWhole: ([, , field, argument]) => field === "fixed" && argument !== undefined },
+      });
+      toasts.ok(kept?.warnings.length ? `${saved} saved, with ${plural(kept.warnings.length, "warning")}` : `${saved} saved`);
+      await push(`/registry/virtual/${encodeURIComponent(saved)}`);
     } catch (reason) {
-      error = reason as Error;
+      if (!wasAborted(reason)) error = reason as Error;
     } finally {
       saving = false;
     }

@@ -3,23 +3,38 @@
   import Layers from "@lucide/svelte/icons/layers";
   import Plus from "@lucide/svelte/icons/plus";
   import { push } from "svelte-spa-router";
+  import { missingNames } from "$lib/changes/missing.svelte";
+  import { missingNames } from "$lib/changes/missing.svelte";
   import { count, moment, plural } from "$lib/format";
-  import { polled } from "$lib/polled.svelte";
+  import { followed } from "$lib/polled.svelte";
   import { session } from "$lib/session.svelte";
-  import { endpointOf, virtualServers } from "$lib/virtual/api";
+  import { connectHref, endpointOf, virtualServers } from "$lib/virtual/api";
+  import { countsWithout } from "$lib/virtual/draft";
+  import { countsWithout } from "$lib/virtual/draft";
   import Copy from "../../components/Copy.svelte";
   import Empty from "../../components/Empty.svelte";
   import Managed from "../../components/Managed.svelte";
   import Menu from "../../components/Menu.svelte";
+  import MissingNames from "../../components/MissingNames.svelte";
   import Pending from "../../components/Pending.svelte";
   import Search from "../../components/Search.svelte";
   import Table from "../../components/Table.svelte";
   import RemoveVirtual from "./RemoveVirtual.svelte";
 
-  const list = polled(() => null, (signal) => virtualServers.list(undefined, { signal }));
+  const list = followed((signal) => virtualServers.list(undefined, { signal }));
   const mayEdit = $derived(session.may("admin"));
   let search = $state("");
   let removing = $state<string | null>(null);
+
+  const missingIn = (name: string) => missingNames("virtual_servers", name);
+  /** One text, so that the definitions are read again only if it changes. Only administrators can read them. */
+  const incomplete = $derived(mayEdit ? (list.data?.items ?? []).flatMap(({ name }) => (missingIn(name).length > 0 ? name : [])).join(" ") : "");
+  const details = followed((signal) => Promise.all(incomplete.split(" ").filter(Boolean).map((name) => virtualServers.detail(name, { signal }))));
+
+  const missingIn = (name: string) => missingNames("virtual_servers", name);
+  /** One text, so that the definitions are read again only if it changes. Only administrators can read them. */
+  const incomplete = $derived(mayEdit ? (list.data?.items ?? []).flatMap(({ name }) => (missingIn(name).length > 0 ? name : [])).join(" ") : "");
+  const details = followed((signal) => Promise.all(incomplete.split(" ").filter(Boolean).map((name) => virtualServers.detail(name, { signal }))));
 
   const found = $derived.by(() => {
     const words = search.trim().toLowerCase();
@@ -35,7 +50,7 @@
   {/if}
 </div>
 
-<section class="panel" aria-label="Virtual servers" aria-busy={list.loading}>
+<section class="panel" aria-label="Virtual servers" aria-busy={list.loading && !list.data}>
   {#if !list.data}
     <Pending error={list.error} what="virtual servers" again={list.read} />
   {:else if found.length === 0}
@@ -63,17 +78,20 @@
       </thead>
       <tbody>
         {#each found as server (server.name)}
+          {const detail = $derived(details.data?.find(({ name }) => name === server.name))}
+          {const counts = $derived(detail ? countsWithout(detail, missingIn(server.name)) : server)}
           <tr>
             <td class="w-full max-w-0 min-w-40 lg:w-[35%]">
               <span class="flex items-center gap-2"><a href="#{address(server.name)}" class="hover:text-accent grow truncate font-medium">{server.title || server.name}</a><Managed table="virtual_servers" name={server.name} /></span>
               <span class="text-muted block truncate text-xs" title={server.description}>{server.description || server.name}</span>
+              <MissingNames table="virtual_servers" name={server.name} />
             </td>
             <td class="hidden max-w-80 lg:table-cell">
               <span class="flex items-center gap-1"><code class="text-muted truncate font-mono text-xs" title={endpointOf(server)}>{server.path}</code><Copy text={endpointOf(server)} label="Copy the address of {server.name}" /></span>
             </td>
-            <td class="num">{count(server.tools_count)}</td>
-            <td class="num hidden sm:table-cell">{count(server.resources_count)}</td>
-            <td class="num hidden sm:table-cell">{count(server.prompts_count)}</td>
+            <td class="num">{count(counts.tools_count)}</td>
+            <td class="num hidden sm:table-cell">{count(counts.resources_count)}</td>
+            <td class="num hidden sm:table-cell">{count(counts.prompts_count)}</td>
             <td class="text-muted hidden max-w-56 truncate text-xs xl:table-cell" title={server.servers.join(", ")}>{server.servers.join(", ")}</td>
             <td class="num text-muted hidden whitespace-nowrap md:table-cell">{moment(server.updated_at)}</td>
             <td class="w-10">
@@ -82,6 +100,7 @@
                 {#snippet children(close)}
                   {const item = "btn btn-quiet w-full justify-start"}
                   <button type="button" class={item} onclick={() => push(address(server.name))}>View</button>
+                  <button type="button" class={item} onclick={() => push(connectHref(server.name))}>Connect a client</button>
                   {#if mayEdit}
                     <button type="button" class={item} onclick={() => push(`${address(server.name)}/edit`)}>Edit</button>
                     <button type="button" class="{item} text-bad" onclick={() => (close(), (removing = server.name))}>Remove</button>

@@ -1,5 +1,6 @@
 <script lang="ts">
   import TriangleAlert from "@lucide/svelte/icons/triangle-alert";
+  import { missingNames } from "$lib/changes/missing.svelte";
   import { count, duration, moment } from "$lib/format";
   import { session } from "$lib/session.svelte";
   import type { VirtualDetail, VirtualItem, VirtualSummary } from "$lib/types";
@@ -12,6 +13,7 @@
   let { server }: { server: VirtualSummary | VirtualDetail } = $props();
 
   const detail = $derived("definition" in server ? server : null);
+  const missing = $derived(missingNames("virtual_servers", server.name));
   const endpoint = $derived(endpointOf(server));
   const facts = $derived(
     [
@@ -29,6 +31,10 @@
     return [...fixed, ...(item.hidden ?? []).map((name) => `${name} hidden`)];
   }
 </script>
+
+{#snippet serverLink(name: string)}
+  {#if missing.includes(name)}<span class="text-warn">{name} (does not exist)</span>{:else}<a class="link" href="#/registry/servers/{encodeURIComponent(name)}">{name}</a>{/if}
+{/snippet}
 
 <div class="grid grid-cols-1 gap-4 xl:grid-cols-[minmax(0,2fr)_minmax(20rem,1fr)]">
   <div class="min-w-0 space-y-4">
@@ -62,7 +68,7 @@
               <tr>
                 <td class="min-w-40"><code class="font-mono text-xs break-all">{exposedName(item)}</code>{#if item.title}<span class="text-muted block text-xs">{item.title}</span>{/if}</td>
                 <td class="text-muted text-xs whitespace-nowrap">{isEverything(item) ? "everything" : KINDS[kind].one}</td>
-                <td class="text-xs"><a class="link" href="#/registry/servers/{encodeURIComponent(item.server)}">{item.server}</a>{#if item.as}<code class="text-muted block font-mono break-all">{item.name}</code>{/if}</td>
+                <td class="text-xs">{@render serverLink(item.server)}{#if item.as}<code class="text-muted block font-mono break-all">{item.name}</code>{/if}</td>
                 <td class="text-xs">{#each settingsOf(item) as setting (setting)}<code class="text-muted block max-w-64 truncate font-mono" title={setting}>{setting}</code>{:else}<span class="text-faint">unchanged</span>{/each}</td>
                 <td class="num text-muted whitespace-nowrap">{item.timeout_ms === undefined ? "–" : duration(item.timeout_ms)}</td>
               </tr>
@@ -88,7 +94,7 @@
     <section class="panel">
       <div class="panel-head"><h2>Included servers</h2></div>
       <ul class="divide-line divide-y px-4 text-sm">
-        {#each server.servers as behind (behind)}<li class="py-2"><a class="link" href="#/registry/servers/{encodeURIComponent(behind)}">{behind}</a></li>{/each}
+        {#each server.servers as behind (behind)}<li class="py-2">{@render serverLink(behind)}</li>{/each}
       </ul>
     </section>
     {#if detail?.definition.instructions}

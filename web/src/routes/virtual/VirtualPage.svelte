@@ -1,12 +1,19 @@
 <script lang="ts">
   import { push } from "svelte-spa-router";
   import { ProblemError } from "$lib/api";
+  import { missingNames } from "$lib/changes/missing.svelte";
+  import { missingNames } from "$lib/changes/missing.svelte";
   import { ofEndpoint } from "$lib/offers";
+  import { poll } from "$lib/poll";
+  import { FOLLOW_MS } from "$lib/polled.svelte";
   import { owned } from "$lib/resource.svelte";
   import { session } from "$lib/session.svelte";
   import type { VirtualDetail, VirtualSummary } from "$lib/types";
-  import { virtualServers } from "$lib/virtual/api";
+  import { connectHref, virtualServers } from "$lib/virtual/api";
+  import { countsWithout } from "$lib/virtual/draft";
+  import { countsWithout } from "$lib/virtual/draft";
   import Managed from "../../components/Managed.svelte";
+  import MissingNames from "../../components/MissingNames.svelte";
   import PageFrame from "../../components/PageFrame.svelte";
   import Pending from "../../components/Pending.svelte";
   import TryList from "../registry/TryList.svelte";
@@ -19,14 +26,24 @@
   const tab = $derived(params?.tab ?? "overview");
   const mayEdit = $derived(session.may("admin"));
   const server = owned<VirtualSummary | VirtualDetail>();
-  const source = $derived(server.data ? ofEndpoint(server.data.path) : null);
+  /** Of its own, so that reading the server again keeps the source. */
+  const address = $derived(server.data?.path);
+  const source = $derived(address ? ofEndpoint(address) : null);
+  const shown = $derived.by(() => {
+    const missing = missingNames("virtual_servers", name);
+    return server.data && "definition" in server.data && missing.length > 0 ? { ...server.data, ...countsWithout(server.data, missing) } : server.data;
+  });
+  const shown = $derived.by(() => {
+    const missing = missingNames("virtual_servers", name);
+    return server.data && "definition" in server.data && missing.length > 0 ? { ...server.data, ...countsWithout(server.data, missing) } : server.data;
+  });
   let removing = $state(false);
 
   const base = $derived(`/registry/virtual/${encodeURIComponent(name)}`);
   const tabs = $derived([
     { text: "Overview", href: base, exact: true },
     ...(["tools", "resources", "prompts"] as const).flatMap((kind) => {
-      const count = server.data?.[`${kind}_count`] ?? 0;
+      const count = shown?.[`${kind}_count`] ?? 0;
       return count > 0 || tab === kind ? [{ text: kind[0]!.toUpperCase() + kind.slice(1), href: `${base}/${kind}`, count }] : [];
     }),
   ]);
@@ -35,6 +52,7 @@
     name;
     server.clear();
     read();
+    return poll(FOLLOW_MS, read, server);
   });
 
   function read() {
@@ -53,19 +71,23 @@
   {#snippet head()}
     <h1 class="min-w-0 truncate">{server.data?.title || name}</h1>
     <Managed table="virtual_servers" {name} />
-    {#if server.data && mayEdit}
+    <MissingNames table="virtual_servers" {name} />
+    {#if server.data}
       <div class="ml-auto flex flex-wrap gap-2">
-        <a class="btn btn-small h-8" href="#{base}/edit">Edit</a>
-        <button type="button" class="btn btn-small btn-danger h-8" onclick={() => (removing = true)}>Remove</button>
+        <a class="btn btn-small h-8" href="#{connectHref(name)}">Connect a client</a>
+        {#if mayEdit}
+          <a class="btn btn-small h-8" href="#{base}/edit">Edit</a>
+          <button type="button" class="btn btn-small btn-danger h-8" onclick={() => (removing = true)}>Remove</button>
+        {/if}
       </div>
     {/if}
   {/snippet}
-  {#if !server.data || !source}
+  {#if !shown || !source}
     <Pending error={server.error} what="virtual server" again={read} />
   {:else if tab === "tools" || tab === "resources" || tab === "prompts"}
     {#key `${name}/${tab}`}<TryList {name} kind={tab} {source} />{/key}
   {:else}
-    <VirtualOverview server={server.data} />
+    <VirtualOverview server={shown} />
   {/if}
 </PageFrame>
 

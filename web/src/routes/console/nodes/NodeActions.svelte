@@ -1,33 +1,33 @@
 <script lang="ts">
   import EllipsisVertical from "@lucide/svelte/icons/ellipsis-vertical";
-  import { del, path, post, withQuery } from "$lib/api";
+  import { path } from "$lib/api";
+  import type { ChangeRequest } from "$lib/changes/write";
   import { count } from "$lib/format";
   import { session } from "$lib/session.svelte";
-  import { toasts } from "$lib/toasts.svelte";
   import type { MemberCommand, MemberStatus } from "$lib/types";
-  import Confirm from "../../../components/Confirm.svelte";
+  import ConfirmChange from "../../../components/ConfirmChange.svelte";
   import Menu from "../../../components/Menu.svelte";
 
   let { member, ondone, hasDrainButton = false }: { member: MemberStatus; ondone: () => void; hasDrainButton?: boolean } = $props();
 
-  type Action = { text: string; does: string; done: string; run: (member: MemberStatus) => Promise<unknown> };
+  type Action = { text: string; does: string; done: string; request: (member: MemberStatus) => ChangeRequest };
 
-  const command = (name: MemberCommand) => (member: MemberStatus) => post(path`/cluster/members/${member.id}/${name}`, { confirm: member.name });
-  const DRAIN: Action = { text: "Drain", does: "The node moves its server processes, conversations and sessions to other nodes. Running calls finish. The node accepts no new work until you undrain or restart it. If servers cannot leave the node, the drain fails and names them: keep the machine running until you have moved them.", done: "is drained. Switch it off when its running calls have ended", run: command("drain") };
-  const UNDRAIN: Action = { text: "Undrain", does: "The node accepts server processes, conversations and sessions again.", done: "accepts work again", run: command("undrain") };
-  const PROMOTE: Action = { text: "Promote", does: "The node becomes a voter. Each write needs a majority of the voters.", done: "is now a voter", run: command("promote") };
-  const DEMOTE: Action = { text: "Demote", does: "The node becomes a learner: it receives all writes and has no vote.", done: "is now a learner", run: command("demote") };
+  const command = (name: MemberCommand) => (member: MemberStatus) => ({ method: "POST", path: path`/cluster/members/${member.id}/${name}`, body: { confirm: member.name } }) as const;
+  const DRAIN: Action = { text: "Drain", does: "The node moves its server processes, conversations and sessions to other nodes. Running calls finish. The node accepts no new work until you undrain or restart it. If servers cannot leave the node, the drain fails and names them: keep the machine running until you have moved them.", done: "is drained. Switch it off when its running calls have ended", request: command("drain") };
+  const UNDRAIN: Action = { text: "Undrain", does: "The node accepts server processes, conversations and sessions again.", done: "accepts work again", request: command("undrain") };
+  const PROMOTE: Action = { text: "Promote", does: "The node becomes a voter. Each write needs a majority of the voters.", done: "is now a voter", request: command("promote") };
+  const DEMOTE: Action = { text: "Demote", does: "The node becomes a learner: it receives all writes and has no vote.", done: "is now a learner", request: command("demote") };
   const REMOVE: Action = {
     text: "Remove",
     does: "The node leaves the cluster and can rejoin only with an empty data folder. The old data folder still contains the secrets of the cluster. If you no longer control the machine, create a new cluster.",
     done: "removed",
-    run: (member) => del(withQuery(path`/cluster/members/${member.id}`, { confirm: member.name })),
+    request: (member) => ({ method: "DELETE", path: path`/cluster/members/${member.id}`, query: { confirm: member.name } }),
   };
   const DRILL: Action = {
     text: "Drill",
     does: "The process of the node is killed, as in a crash. Its running calls are repeated where that is safe, and lost otherwise. The report appears under “Last failovers”. Start the node again afterwards, unless a service manager does that.",
     done: "is ending",
-    run: command("drill"),
+    request: command("drill"),
   };
 
   let confirming = $state.raw<Action | null>(null);
@@ -53,19 +53,15 @@
 </Menu>
 {#if confirming}
   {const action = $derived(confirming)}
-  <Confirm
+  <ConfirmChange
     title="{action.text} {member.name}"
     action={action.text}
     typed={member.name}
     danger={action !== UNDRAIN && action !== PROMOTE}
     onclose={() => (confirming = null)}
-    onconfirm={async () => {
-      // The dialog or the row may be gone before the response.
-      const done = `${member.name} ${action === DRAIN && member.state === "down" ? "is down, so no work was moved" : action.done}`;
-      await action.run(member);
-      toasts.ok(done);
-      ondone();
-    }}
+    request={action.request(member)}
+    done="{member.name} {action === DRAIN && member.state === 'down' ? 'is down, so no work was moved' : action.done}"
+    {ondone}
   >
     <p>{action.does}</p>
     {#if member.placed && [DRAIN, DRILL, REMOVE].includes(action)}<p class="text-warn font-medium">Server processes, health checks, conversations and sessions that move to other nodes: {count(member.placed)}.</p>{/if}
@@ -73,5 +69,5 @@
       <p class="text-warn font-medium">These servers are still on the node: {member.servers.join(", ")}. After the removal, they lack the files that only this node has.</p>
     {/if}
     <p class="text-muted text-xs">This action is recorded in the audit log.</p>
-  </Confirm>
+  </ConfirmChange>
 {/if}

@@ -1,1 +1,0 @@
-import{Hr as e,Si as r,vi as n}from"./index-CH-8ajGa.js";import{t}from"./PageFrame-CbIfBTSh.js";import{t as i}from"./KeyList-CgXGC-AF.js";function a(a){e(`19bzorp`,e=>{n(()=>{r.title=`My API keys and clients · Troupe`})}),t(a,{title:`My API keys and clients`,children:(e,r)=>{i(e,{})},$$slots:{default:!0}})}export{a as default};

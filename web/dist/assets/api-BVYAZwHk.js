@@ -1,1 +1,0 @@
-import{Qn as e,Zn as t,er as n,kn as r,rr as i}from"./index-CH-8ajGa.js";var a=500,o={list:(t,n)=>e(`/virtual`,{search:t,limit:a},n),detail:(t,r)=>e(n`/virtual/${t}`,void 0,r),put:(e,t)=>i(n`/virtual/${e}`,t),remove:e=>t(n`/virtual/${e}`)},s=e=>r.addressOf(e.path);export{o as n,s as t};

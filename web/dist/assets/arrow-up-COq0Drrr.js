@@ -1,1 +1,0 @@
-import{Dn as e,br as t,yr as n}from"./index-CH-8ajGa.js";var r={name:`arrow-up`,size:24,node:[[`path`,{d:`m5 12 7-7 7 7`}],[`path`,{d:`M12 19V5`}]]};r.node;var i=new Set([`$$slots`,`$$events`,`$$legacy`]);function a(a,o){let s=n(o,i);e(a,t(()=>s,{get icon(){return r}}))}export{a as t};

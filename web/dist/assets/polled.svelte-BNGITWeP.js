@@ -1,1 +1,0 @@
-import{_n as e,bi as t,gn as n}from"./index-CH-8ajGa.js";function r(r,i){let a=n(),o=()=>void a.load(i);return t(()=>{o();let t=typeof r==`number`?r:r();if(t!==null)return e(t,o,a)}),Object.assign(a,{read:o})}export{r as t};
