@@ -12,11 +12,6 @@ it.each([
   ['a --key=${secret:k} "Bearer ${secret:mine/token}"', ["a", "--key=${secret:k}", "Bearer ${secret:mine/token}"]],
   ["a '$HOME | b' x#y K=v", ["a", "$HOME | b", "x#y", "K=v"]],
   ["a \\\n b \\   c", ["a", "b", "c"]],
-  [String.raw`grep "^\d+\.txt$" "a\\b" "\$5"`, ["grep", String.raw`^\d+\.txt$`, String.raw`a\b`, "$5"]],
-  [String.raw`ls /home/o\'brien/x "o'brien" my\ files`, ["ls", "/home/o'brien/x", "o'brien", "my files"]],
-  ['a --key=${secret:k} "Bearer ${secret:mine/token}"', ["a", "--key=${secret:k}", "Bearer ${secret:mine/token}"]],
-  ["a '$HOME | b' x#y K=v", ["a", "$HOME | b", "x#y", "K=v"]],
-  ["a \\\n b \\   c", ["a", "b", "c"]],
 ])("splits %s", (line, words) => expect(splitCommand(line)).toEqual(words));
 
 it.each(["ls /home/o'brien/x", 'a "b', "a \\", "API_KEY=s3cret python3 x.py", "a | b", "a > log", "a 2>&1", "a && b", "a; b", "a $HOME", 'a "${HOME}"', "a $(b)", "a `b`", "a $'b'", "a # b"])(

@@ -94,13 +94,6 @@ export function countsWithout({ definition }: VirtualDetail, missing: readonly s
   return { tools_count: count("tool"), resources_count: count("resource", "resource_template"), prompts_count: count("prompt") };
 }
 
-/** The node counts all items, but a missing server offers nothing. */
-export function countsWithout({ definition }: VirtualDetail, missing: readonly string[]) {
-  const offered = definition.items.filter(({ server }) => !missing.includes(server));
-  const count = (...kinds: VirtualKind[]) => offered.filter((item) => isEverything(item) || kinds.includes(item.kind ?? "tool")).length;
-  return { tools_count: count("tool"), resources_count: count("resource", "resource_template"), prompts_count: count("prompt") };
-}
-
 export function exposedName(item: { name: string; as?: string | null }): string {
   return item.as?.trim() || item.name;
 }

@@ -27,7 +27,6 @@
   import { fieldOf, initialValue, issuesOf, type Issue } from "$lib/schema/field";
   import { session } from "$lib/session.svelte";
   import { toasts } from "$lib/toasts.svelte";
-  import { toasts } from "$lib/toasts.svelte";
   import type { CallInFlight, CallToolResponse, Page } from "$lib/types";
   import Content from "../../components/Content.svelte";
   import JsonView from "../../components/JsonView.svelte";

@@ -4,12 +4,10 @@
   import Plus from "@lucide/svelte/icons/plus";
   import { push } from "svelte-spa-router";
   import { missingNames } from "$lib/changes/missing.svelte";
-  import { missingNames } from "$lib/changes/missing.svelte";
   import { count, moment, plural } from "$lib/format";
   import { followed } from "$lib/polled.svelte";
   import { session } from "$lib/session.svelte";
   import { connectHref, endpointOf, virtualServers } from "$lib/virtual/api";
-  import { countsWithout } from "$lib/virtual/draft";
   import { countsWithout } from "$lib/virtual/draft";
   import Copy from "../../components/Copy.svelte";
   import Empty from "../../components/Empty.svelte";
@@ -25,11 +23,6 @@
   const mayEdit = $derived(session.may("admin"));
   let search = $state("");
   let removing = $state<string | null>(null);
-
-  const missingIn = (name: string) => missingNames("virtual_servers", name);
-  /** One text, so that the definitions are read again only if it changes. Only administrators can read them. */
-  const incomplete = $derived(mayEdit ? (list.data?.items ?? []).flatMap(({ name }) => (missingIn(name).length > 0 ? name : [])).join(" ") : "");
-  const details = followed((signal) => Promise.all(incomplete.split(" ").filter(Boolean).map((name) => virtualServers.detail(name, { signal }))));
 
   const missingIn = (name: string) => missingNames("virtual_servers", name);
   /** One text, so that the definitions are read again only if it changes. Only administrators can read them. */

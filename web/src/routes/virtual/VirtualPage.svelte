@@ -2,7 +2,6 @@
   import { push } from "svelte-spa-router";
   import { ProblemError } from "$lib/api";
   import { missingNames } from "$lib/changes/missing.svelte";
-  import { missingNames } from "$lib/changes/missing.svelte";
   import { ofEndpoint } from "$lib/offers";
   import { poll } from "$lib/poll";
   import { FOLLOW_MS } from "$lib/polled.svelte";
@@ -10,7 +9,6 @@
   import { session } from "$lib/session.svelte";
   import type { VirtualDetail, VirtualSummary } from "$lib/types";
   import { connectHref, virtualServers } from "$lib/virtual/api";
-  import { countsWithout } from "$lib/virtual/draft";
   import { countsWithout } from "$lib/virtual/draft";
   import Managed from "../../components/Managed.svelte";
   import MissingNames from "../../components/MissingNames.svelte";
@@ -29,10 +27,6 @@
   /** Of its own, so that reading the server again keeps the source. */
   const address = $derived(server.data?.path);
   const source = $derived(address ? ofEndpoint(address) : null);
-  const shown = $derived.by(() => {
-    const missing = missingNames("virtual_servers", name);
-    return server.data && "definition" in server.data && missing.length > 0 ? { ...server.data, ...countsWithout(server.data, missing) } : server.data;
-  });
   const shown = $derived.by(() => {
     const missing = missingNames("virtual_servers", name);
     return server.data && "definition" in server.data && missing.length > 0 ? { ...server.data, ...countsWithout(server.data, missing) } : server.data;
