@@ -68,7 +68,7 @@ describe("setup", () => {
     await page.getByLabel("End", { exact: true }).fill("2099-01-31T18:00");
     await assertAccessibleOnAllScreens(page, "access-rule-edit");
     await press(page, "Save");
-    await page.getByRole("row", { name: /sales-crm.*Ends/ }).waitFor();
+    await page.getByRole("row", { name: /sales-crm.*Expires/ }).waitFor();
     assert.equal((await node.get("/api/v1/access/rules")).total, 2);
     await assertAccessibleOnAllScreens(page, "access-rules-managed");
     assertNoComplaints(page);

@@ -12,7 +12,11 @@ const follow = createSubscriber(() => {
   // A failed request is repeated at the next interval.
   const read = () => get<MissingName[]>("/missing-names").then((found) => (all = found), () => {});
   void read();
-  return poll(FOLLOW_MS, read);
+  const stop = poll(FOLLOW_MS, read);
+  return () => {
+    stop();
+    all = [];
+  };
 });
 
 /** The missing names in an object. They are kept up to date while a page reads them. */

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import { placementChange, placementFormOf } from "./form";
+import { placementChange, placementFields, placementFormOf } from "./form";
 
 const saved = { on: "gpu", stateless: true, only_caches: true, replicas: 3, memory_bytes_max: 2 ** 29 };
 
 test("an unchanged form changes nothing", () => {
   expect(placementChange(placementFormOf())).toEqual({});
-  expect(placementChange(placementFormOf(saved), saved)).toEqual({});
+  expect(placementFields(placementFormOf(saved))).toEqual(saved);
 });
 
 test("a new server gets what was entered", () => {
@@ -13,5 +13,5 @@ test("a new server gets what was entered", () => {
 });
 
 test("a server that is no longer stateless has one process", () => {
-  expect(placementChange({ on: "", stateless: false, onlyCaches: true, replicas: 3, memoryMb: null }, saved)).toEqual({ on: "", stateless: false, replicas: 1, memory_bytes_max: 0 });
+  expect(placementFields({ on: "", stateless: false, onlyCaches: true, replicas: 3, memoryMb: null })).toEqual({ on: "", stateless: false, only_caches: true, replicas: 1, memory_bytes_max: 0 });
 });

@@ -17,7 +17,7 @@ export function placementFields({ on, stateless, onlyCaches, replicas, memoryMb 
   return { on: on.trim(), stateless, only_caches: onlyCaches, replicas: stateless ? (replicas ?? 1) : 1, memory_bytes_max: Math.round((memoryMb ?? 0) * MB) };
 }
 
-/** The fields of a request that turn the saved settings into those of `form`. */
-export function placementChange(form: PlacementForm, saved: Settings = {}): Settings {
-  return changedFields(placementFields(placementFormOf(saved)), placementFields(form));
+/** The fields of a request for a new server. */
+export function placementChange(form: PlacementForm): Settings {
+  return changedFields(placementFields(placementFormOf()), placementFields(form));
 }

@@ -25,7 +25,6 @@
     const [all, known, rules] = await Promise.all([users.list({ signal }), groups.list({ signal }), accessRules.list({ signal })]);
     return { users: all, groups: known, rules };
   });
-  const isAdmin = $derived(session.may("admin"));
   let adding = $state(false);
   let editing = $state.raw<Group | null>(null);
   let tracing = $state<string | null>(null);
@@ -79,7 +78,11 @@
             </td>
             <td class="text-muted hidden md:table-cell">{group.claims?.join(", ") || "–"}</td>
             <td class="text-right whitespace-nowrap">
-              <RowMenu name={group.name} actions={{ Edit: isAdmin && (() => (editing = group)), History: () => (tracing = group.name), Remove: isAdmin && (() => (removing = group.name)) }} />
+              {#if session.may("admin")}
+                <RowMenu name={group.name} actions={{ Edit: () => (editing = group), History: () => (tracing = group.name), Remove: () => (removing = group.name) }} />
+              {:else}
+                <button type="button" class="btn btn-small" aria-label="History of {group.name}" onclick={() => (tracing = group.name)}>History</button>
+              {/if}
             </td>
           </tr>
         {/each}

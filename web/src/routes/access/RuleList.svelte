@@ -74,7 +74,7 @@
         </thead>
         <tbody>
           {#each rules.data as rule (rule.id)}
-            {const mayChange = $derived(session.manages(rule.servers))}
+            {const name = $derived(`the rule for ${rule.callers.join(", ")} at ${coverageText(rule)}`)}
             <tr {...(rule.id === linked || rule.name === linked) && MARKED_IN_VIEW}>
               <td><StatusBadge status={rule.effect} /></td>
               <td class="w-full min-w-40">
@@ -85,11 +85,10 @@
               <td class="text-muted hidden lg:table-cell">{rule.created_by}</td>
               <td class="num text-muted hidden whitespace-nowrap lg:table-cell">{moment(rule.created_at)}</td>
               <td class="text-right sm:whitespace-nowrap">
-                {#if mayChange || session.readsRecords}
-                  <RowMenu
-                    name="the rule for {rule.callers.join(', ')} at {coverageText(rule)}"
-                    actions={{ Edit: mayChange && (() => (editing = rule)), History: session.readsRecords && (() => (tracing = rule)), Remove: mayChange && (() => (removing = rule)) }}
-                  />
+                {#if session.manages(rule.servers)}
+                  <RowMenu {name} actions={{ Edit: () => (editing = rule), History: session.readsRecords && (() => (tracing = rule)), Remove: () => (removing = rule) }} />
+                {:else if session.readsRecords}
+                  <button type="button" class="btn btn-small" aria-label="History of {name}" onclick={() => (tracing = rule)}>History</button>
                 {/if}
               </td>
             </tr>

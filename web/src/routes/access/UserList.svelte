@@ -156,7 +156,11 @@
             <td class="text-muted hidden lg:table-cell">{user.created_by}</td>
             <td class="num text-muted hidden whitespace-nowrap md:table-cell">{moment(user.created_at)}</td>
             <td class="w-10">
-              <RowMenu name={user.name} actions={{ ...(session.may("admin") && changesOf(user, isExpired)), History: () => (tracing = user.name), Remove: session.may("admin") && (() => (removing = user.name)) }} />
+              {#if session.may("admin")}
+                <RowMenu name={user.name} actions={{ ...changesOf(user, isExpired), History: () => (tracing = user.name), Remove: () => (removing = user.name) }} />
+              {:else}
+                <button type="button" class="btn btn-small" aria-label="History of {user.name}" onclick={() => (tracing = user.name)}>History</button>
+              {/if}
             </td>
           </tr>
         {/each}

@@ -8,6 +8,8 @@
   import { accounts, accountsPage } from "$lib/accounts/api";
   import { isComplete, leaveToLogIn, takePendingLogin } from "$lib/accounts/login";
   import { here } from "$lib/address";
+  import { poll } from "$lib/poll";
+  import { FOLLOW_MS } from "$lib/polled.svelte";
   import { redirect } from "$lib/redirect";
   import { owned } from "$lib/resource.svelte";
   import { session } from "$lib/session.svelte";
@@ -44,6 +46,7 @@
     list.clear();
     connectedAt = null;
     read();
+    return poll(FOLLOW_MS, read, list);
   });
   $effect(() => {
     const login = returned;

@@ -3,7 +3,7 @@
   import { catalogs, type EntryChoice, publisherOf, readCategories } from "$lib/catalog";
   import { serverHref } from "$lib/console/addresses";
   import { plural } from "$lib/format";
-  import { polled } from "$lib/polled.svelte";
+  import { FOLLOW_MS, polled } from "$lib/polled.svelte";
   import { param, withParams } from "$lib/query";
   import { session } from "$lib/session.svelte";
   import { toasts } from "$lib/toasts.svelte";
@@ -18,7 +18,7 @@
 
   const PARTIAL_POLL_MS = 5_000;
   const isAdmin = session.may("admin");
-  const sources = polled((): number | null => pollMs, (signal) => catalogs.list({ signal }));
+  const sources = polled(FOLLOW_MS, (signal) => catalogs.list({ signal }));
   const pollMs = $derived(sources.data?.some((catalog) => catalog.is_partial) ? PARTIAL_POLL_MS : null);
   const hasBuiltin = $derived(sources.data?.some((catalog) => catalog.is_builtin));
   const categories = polled(() => null, async (signal) => (hasBuiltin ? readCategories({ signal }) : []));

@@ -3,6 +3,7 @@
   import ArrowLeft from "@lucide/svelte/icons/arrow-left";
   import Library from "@lucide/svelte/icons/library";
   import Upload from "@lucide/svelte/icons/upload";
+  import { isSame } from "$lib/changes/merge";
   import { collectionNameOf, mayRemove, readersOf } from "$lib/documents/access";
   import { inFolder } from "$lib/documents/addresses";
   import { ACCEPTED, collections, documents, removeDocument, searchDocuments } from "$lib/documents/api";
@@ -10,6 +11,7 @@
   import { dropZone } from "$lib/documents/drop";
   import { count, moment, size } from "$lib/format";
   import { poll } from "$lib/poll";
+  import { FOLLOW_MS } from "$lib/polled.svelte";
   import { owned } from "$lib/resource.svelte";
   import type { Collection, Document, FoundPassage, FoundPassages as SearchResult } from "$lib/types";
   import Confirm from "../../components/Confirm.svelte";
@@ -56,6 +58,7 @@
   read();
   $effect(() => () => given.close());
   $effect(() => poll(LOOK_EVERY_MS, () => (isReading || given.isBusy) && read(), list));
+  $effect(() => poll(FOLLOW_MS, followCollections, list));
   $effect(() => {
     const asked = question.trim();
     const within = folder.join("/");
@@ -69,6 +72,12 @@
       const [listed, known] = await Promise.all([documents(signal), collections(signal)]);
       return { documents: listed, collections: known };
     });
+  }
+
+  /** The documents can be thousands, so they are read again only if a collection has changed. */
+  async function followCollections() {
+    const known = await collections(AbortSignal.timeout(FOLLOW_MS)).catch(() => null);
+    if (known && !isSame(known, list.data?.collections)) read();
   }
 
   async function give(files: Iterable<File>) {
