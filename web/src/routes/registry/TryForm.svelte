@@ -8,10 +8,6 @@
     marks: string[];
     definition: unknown;
   };
-
-  function cancelCall(id: string) {
-    del(path`/calls/${id}`).then(() => toasts.ok("Call cancelled"), (error) => toasts.failed("Call not cancelled", error));
-  }
 </script>
 
 <script lang="ts">
@@ -19,7 +15,6 @@
   import Square from "@lucide/svelte/icons/square";
   import { tick, untrack } from "svelte";
   import { del, get, path, wasAborted } from "$lib/api";
-  import { del, path } from "$lib/api";
   import { exactInteger } from "$lib/approvals/arguments";
   import { duration } from "$lib/format";
   import { isToolError } from "$lib/mcp";
