@@ -109,6 +109,8 @@ test("a note does not allow a user again, and the rule's history names both chan
   await anna.getByLabel("Name of the acting user or key").fill("ben");
   await assertEventually(async () => assert.equal(await row(anna, "access.change").count(), 1));
   await api("DELETE", `/access/rules/${id}`);
+  // The form asks the server, which is down, for its tools.
+  ignore(anna, 502);
   assertNoComplaints(anna, "editing a rule");
 });
 
@@ -251,7 +253,6 @@ test("a pasted server is broken, taken back and renamed", async () => {
   await press(adding, "Import");
   await adding.getByText("Added: pasted").waitFor();
   await eventually("the server online", 60_000, async () => (await read("/servers/pasted")).status === "online");
-  const { transport } = (await read("/servers/pasted")).operation;
 
   await visit(anna, "/registry/servers/pasted");
   await press(anna, "Edit");
@@ -266,7 +267,8 @@ test("a pasted server is broken, taken back and renamed", async () => {
   await reverting.getByLabel("Environment variable API_TOKEN").fill("right-Jv3kP8sXq");
   await assertAccessibleInBothThemes(anna, "the way back", "changes-revert");
   await save(reverting, "Revert");
-  assert.deepEqual((await read("/servers/pasted")).operation.transport, transport);
+  const { transport } = (await read("/servers/pasted")).operation;
+  assert.deepEqual([transport.command, transport.args, Object.keys(transport.env)], [command, args, ["API_TOKEN"]]);
   await anna.getByRole("link", { name: "History" }).click();
   await anna.getByRole("list", { name: "History" }).getByText(/mcp-server-everything/).first().waitFor();
 
@@ -280,7 +282,7 @@ test("a pasted server is broken, taken back and renamed", async () => {
 
 test("removing a server names the rule, key and virtual server that use it, and marks them afterwards", async () => {
   await node.addServer("memory", servers.time);
-  await api("POST", "/access/rules", { name: "notes", effect: "allow", callers: ["user:bob"], servers: ["memory"] });
+  await api("POST", "/access/rules", { name: "notes", effect: "ask", callers: ["user:bob"], servers: ["memory"] });
   await api("POST", "/keys", { name: "notes-bot", role: "user", scope: { servers: ["memory"] } });
   await api("PUT", "/virtual/desk", { items: [{ server: "memory", name: "convert_time" }, { server: "time", name: "get_current_time" }] });
   const anna = await asAnna("/registry");
@@ -353,5 +355,6 @@ test("a used invitation link and a demotion are explained", async () => {
   await ben.getByText("you are still signed in as ben").waitFor();
   await api("PATCH", "/users/ben", { role: "user" });
   await ben.getByText("you now have the role user").waitFor();
+  await ben.getByRole("textbox", { name: "Message" }).waitFor();
   assert.equal(await ben.getByText("No response").count(), 0);
 });

@@ -195,6 +195,7 @@ test("an access rule denies a call, and its explanation names the rule", async (
   await assertAccessibleInBothThemes(page, "the dialog to add an access rule");
   await screenshot(page, "team-rule");
   await dialog.getByRole("button", { name: "Add", exact: true }).click();
+  await confirmChange(page, "report-bot", "Add");
   await page.getByRole("region", { name: "Access rules" }).getByText("if arguments.a > 100").waitFor();
 
   await explain.getByText("Call arguments").click();
@@ -416,6 +417,7 @@ test("a contractor gets only the wiki until Friday, in one dialog", async () => 
   await own.getByLabel("everything").check();
   await own.getByLabel("wiki").uncheck();
   await own.getByRole("button", { name: "Save" }).click();
+  await confirmChange(page, "wiki");
   await row(page.getByRole("region", { name: "Who may use what" }), "may use only everything").waitFor();
   assert.deepEqual(await callsOf(key), { wiki: 403, everything: 200 });
 
@@ -444,6 +446,7 @@ test("a group gets only some servers, and a suspended key is marked", async () =
   await adding.getByLabel("Only these").check();
   await adding.getByRole("checkbox", { name: "wiki" }).check();
   await adding.getByRole("button", { name: "Add", exact: true }).click();
+  await confirmChange(page, "lee", "Add");
   await adding.waitFor({ state: "detached" });
   await row(page, "interns").getByText("May use only wiki").waitFor();
   assert.equal(await callTool("echo", { message: "hello" }, key), 403);
@@ -453,6 +456,7 @@ test("a group gets only some servers, and a suspended key is marked", async () =
   assert.ok(await editing.getByRole("checkbox", { name: "wiki" }).isChecked());
   await editing.getByLabel("All servers", { exact: true }).check();
   await editing.getByRole("button", { name: "Save" }).click();
+  await confirmChange(page, "lee");
   await row(page, "interns").getByText("May use").waitFor({ state: "detached" });
   assert.equal(await callTool("echo", { message: "hello" }, key), 200);
   assertNoComplaints(page, "the servers of a group");

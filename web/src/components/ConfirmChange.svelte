@@ -41,7 +41,10 @@
   async function confirm() {
     // The dialog may be closed before the response.
     const [notice, report] = [done, ondone];
-    const response = await write<R>({ subject: title, request, etag, preview: false }).catch(async (error) => {
+    // The warnings after a removal would name the dependents once more.
+    const items = consequences.data?.items ?? [];
+    const shownWarnings = items.some(({ kind }) => kind === "dependent") ? "all" : items.map(({ text }) => text);
+    const response = await write<R>({ subject: title, request, etag, preview: false, shownWarnings }).catch(async (error) => {
       if (!isOutdated(error)) throw error;
       consequences.read();
       await readTag();

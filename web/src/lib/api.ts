@@ -28,7 +28,7 @@ export type CallOptions = {
   signal?: AbortSignal;
   headers?: Record<string, string>;
   /** Warnings that the page already shows, so that the response's copy of them raises no notice. */
-  shownWarnings?: readonly string[];
+  shownWarnings?: readonly string[] | "all";
   /** As for `JSON.parse`. */
   reviver?: (key: string, value: unknown) => unknown;
 };
@@ -136,7 +136,7 @@ export async function request(method: string, path: string, body: unknown, optio
   for (const encoded of response.headers.get("troupe-warning")?.split(",") ?? []) {
     const text = decodeURIComponent(encoded.trim());
     // The header has only the beginning of a long warning.
-    const isShown = options?.shownWarnings?.some((shown) => shown === text || (text.endsWith("…") && shown.startsWith(text.slice(0, -1))));
+    const isShown = options?.shownWarnings === "all" || options?.shownWarnings?.some((shown) => shown === text || (text.endsWith("…") && shown.startsWith(text.slice(0, -1))));
     if (!isShown) onWarning(text);
   }
   return response;

@@ -3,6 +3,7 @@ import { here } from "./address";
 import { get, post, ProblemError, whenForbidden, whenUnauthorized } from "./api";
 import { forgetAllDrafts } from "./chat/drafts";
 import { live } from "./live.svelte";
+import { redirect } from "./redirect";
 import { toasts } from "./toasts.svelte";
 import type { Me, Role } from "./types";
 
@@ -30,7 +31,10 @@ class Session {
   async checkRole(): Promise<void> {
     const me = await get<Me>("/me").catch(() => null);
     if (!me || !this.me || me.name !== this.me.name || me.role === this.me.role) return;
+    const isDemoted = RANK[me.role] < RANK[this.me.role];
     this.me = me;
+    // The open page has just been refused.
+    if (isDemoted) void redirect(this.home);
     toasts.failed("Your role has changed", `you now have the role ${me.role}.`);
   }
 

@@ -1,6 +1,6 @@
 // The one way in which forms and buttons change the setup: merge with the present object, show the consequences, write under a
 // precondition, and start again if another change came between.
-import { call, getTagged, post, ProblemError, type Query, withQuery } from "../api";
+import { call, type CallOptions, getTagged, post, ProblemError, type Query, withQuery } from "../api";
 import { words } from "../format";
 import type { Consequence, Consequences, PlannedRequest } from "../types";
 import { type Conflict, type FieldPath, isSame, merge, type MergeRules } from "./merge";
@@ -29,7 +29,7 @@ type Common = {
   /** Whether the form itself already shows a consequence. */
   isShown?: (consequence: Consequence) => boolean;
   /** Warnings that the form already shows. */
-  shownWarnings?: readonly string[];
+  shownWarnings?: CallOptions["shownWarnings"];
 };
 /** A request that is the same whatever the present object is. With `isNew`, it never replaces an object. */
 export type PlainChange = Common & { request: ChangeRequest; isNew?: boolean; etag?: string };
@@ -121,7 +121,7 @@ async function confirmAndSend<R>(change: PlainChange, confirmed: Set<string>): P
     for (const { text } of items ?? []) confirmed.add(text);
   }
   const headers: Record<string, string> = isNew ? { "if-none-match": "*" } : etag ? { "if-match": etag } : {};
-  return call<R>(request.method, withQuery(request.path, request.query), request.body, { headers, shownWarnings: [...shownWarnings, ...confirmed] });
+  return call<R>(request.method, withQuery(request.path, request.query), request.body, { headers, shownWarnings: shownWarnings === "all" ? "all" : [...shownWarnings, ...confirmed] });
 }
 
 function describeConflict<F>({ path, mine, theirs }: Conflict, { labels, show }: Edit<F>): ShownConflict {
