@@ -456,7 +456,6 @@ test("a group gets only some servers, and a suspended key is marked", async () =
   assert.ok(await editing.getByRole("checkbox", { name: "wiki" }).isChecked());
   await editing.getByLabel("All servers", { exact: true }).check();
   await editing.getByRole("button", { name: "Save" }).click();
-  await confirmChange(page, "lee");
   await row(page, "interns").getByText("May use").waitFor({ state: "detached" });
   assert.equal(await callTool("echo", { message: "hello" }, key), 200);
   assertNoComplaints(page, "the servers of a group");

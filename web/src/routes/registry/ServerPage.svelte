@@ -5,7 +5,7 @@
   import { cluster } from "$lib/console/cluster.svelte";
   import { live } from "$lib/live.svelte";
   import { poll } from "$lib/poll";
-  import { FOLLOW_MS, polled } from "$lib/polled.svelte";
+  import { FOLLOW_MS, followed } from "$lib/polled.svelte";
   import { isBuiltIn, registry, startText } from "$lib/registry";
   import { owned } from "$lib/resource.svelte";
   import { session } from "$lib/session.svelte";
@@ -47,9 +47,8 @@
   const mayManage = $derived(session.manages([name]));
   const mayProbe = $derived(session.may("operator") || mayManage);
   const showsRefusals = $derived(mayEdit && !!server.data?.operation.sandbox);
-  /** A definition becomes the former one by a change, or when the new one has started. */
-  const stage = $derived(mayEdit && server.data && !isBuiltIn(server.data) ? `${server.data.revision} ${server.data.status}` : null);
-  const former = polled(() => null, async (signal) => (stage ? registry.former(name, { signal }) : null));
+  const mayRevert = $derived(mayEdit && !!server.data && !isBuiltIn(server.data));
+  const former = followed(async (signal) => (mayRevert ? registry.former(name, { signal }) : null));
   const offers = $derived(new Set(server.data?.capabilities ?? []));
   const tabs = $derived([
     { text: "Overview", href: base, exact: true },
@@ -138,7 +137,7 @@
   {/if}
 </PageFrame>
 
-{#if editing}<EditServer {name} onclose={() => (editing = false)} onsaved={read} />{/if}
+{#if editing}<EditServer {name} onclose={() => (editing = false)} onsaved={() => (read(), former.read())} />{/if}
 {#if switching}<SwitchServer {...switching} onclose={() => (switching = null)} onchanged={read} />{/if}
 {#if reverting}<RevertServer {name} onclose={() => (reverting = false)} ondone={read} />{/if}
 {#if renaming}<RenameServer {name} onclose={() => (renaming = false)} onrenamed={(renamed) => push(`/registry/servers/${encodeURIComponent(renamed)}`)} />{/if}
