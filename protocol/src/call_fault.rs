@@ -55,7 +55,7 @@ fn fault_of(code: Code) -> Option<Fault> {
         | ActorOverloaded | ActorStopped | ActorFailed | NoQuorum | WriteConflict | WriteOutcomeUnknown
         | NodeUnreachable | PlacedElsewhere | PeerOverloaded | WireVersionUnsupported | NodeOutOfDate => Some(Fault::Troupe),
         // These end no request to a server. If one does, that is a defect.
-        ScimFilter | ScimPath | ScimTarget | ScimMutability | ServerExists | VersionExists | VersionNotFound
+        ScimFilter | ScimPath | ScimTarget | ScimMutability | PreconditionFailed | ServerExists | VersionExists | VersionNotFound
         | InvalidManifest | ServerIsBuiltIn | InvalidImport | InvalidVirtualServer | TooManyVirtualServers
         | CatalogNotFound | CatalogUnreadable | CatalogEntryNotFound | NotInstallable | InvalidSetup
         | ChangeTakenBack | RiskNotAccepted | PlanChanged | LoginCodeInvalid | KeyNotFound | LastAdminKey | InvalidName

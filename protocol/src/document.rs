@@ -5,7 +5,9 @@ mod extensions;
 mod stale;
 mod sync;
 
-pub use collection::{Collection, CollectionList, CollectionName, CollectionPatch, RemoveCollectionQuery};
+pub use collection::{
+    Collection, CollectionList, CollectionName, CollectionPatch, NewCollection, RemoveCollectionQuery,
+};
 pub use extensions::{has_document_extension, has_picture_extension};
 pub use stale::{StaleCollection, StaleDocument, StaleReason};
 pub use sync::{

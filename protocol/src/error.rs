@@ -122,6 +122,9 @@ codes! {
     ProtocolStep = 1020, 400, "session, version or method not available",
         "An MCP client used a session that has ended, or tried a protocol version or method that the address does not support. This code appears only in the history of calls and in metrics.",
         "No action is needed: clients open a new session, or continue with what the address supports.";
+    PreconditionFailed = 1021, 412, "precondition failed",
+        "The object is not in the state that the header If-Match or If-None-Match names: it was changed, removed or added meanwhile. Nothing was changed.",
+        "Read the object again, and apply your change to its present state.";
 
     InvalidServerName = 2001, 422, "invalid server name",
         "The server name is empty, too long or contains invalid characters.",

@@ -46,6 +46,7 @@ pub mod capacity;
 pub mod cluster;
 pub mod command_paths;
 pub mod condition;
+pub mod consequence;
 pub mod console;
 pub mod content_reference;
 pub mod conversation;

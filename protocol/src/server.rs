@@ -21,6 +21,7 @@
 pub mod account;
 pub mod audience;
 pub mod catalog;
+mod former;
 pub mod grpc;
 mod hidden_args;
 pub mod libraries;
@@ -44,6 +45,7 @@ use utoipa::ToSchema;
 
 pub use account::{AccountLogin, AccountLoginStarted, AccountValue, AccountValues, ServerAccount};
 pub use audience::Audience;
+pub use former::{FormerDefinition, MissingValue, MissingValueKind};
 pub use grpc::{GrpcDescriptors, GrpcSource};
 pub use hidden_args::names_credential;
 pub use libraries::{DateSource, FormerCommand, InstalledPackage, LastUpgrade, Libraries};

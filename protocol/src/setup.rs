@@ -389,6 +389,9 @@ pub struct SetupReport {
     /// What the change opens, leaves unprotected, stops or destroys.
     #[serde(default)]
     pub risks: Vec<SetupRisk>,
+    /// In a dry run: what depends on removed objects, the calls that run, and whether the caller is locked out.
+    #[serde(default)]
+    pub consequences: Vec<crate::consequence::Consequence>,
     /// With `strict`: the values that `accept` lacks. Only a dry run succeeds despite them.
     #[serde(default)]
     pub unaccepted: Vec<String>,
@@ -441,6 +444,7 @@ impl SetupReport {
                 .for_each(|impact| line(impact.to_owned()));
         }
         self.rights.iter().for_each(|right| line(right.clone()));
+        self.consequences.iter().for_each(|item| line(item.text.clone()));
         self.risks.iter().for_each(|risk| line(risk.to_string()));
         self.access
             .warnings

@@ -52,11 +52,22 @@ pub(super) struct FindingsCache {
     holding: BTreeMap<String, Expectation>,
 }
 
-struct SourceViews {
-    policy: Arc<Policy>,
+pub(super) struct SourceViews {
+    pub policy: Arc<Policy>,
     registry: Arc<RegistryView>,
     virtual_servers: Arc<VirtualServers>,
     tools: Vec<Arc<ToolDocument>>,
+}
+
+impl SourceViews {
+    pub fn of(parts: &SetupDependencies, tools: Vec<Arc<ToolDocument>>) -> Self {
+        Self {
+            policy: parts.access.policy().load_full(),
+            registry: parts.registry.view(),
+            virtual_servers: parts.virtual_servers.view(),
+            tools,
+        }
+    }
 }
 
 impl Setups {
@@ -69,12 +80,7 @@ impl Setups {
         try_blocking(move || {
             let parts = &*this.parts;
             let mut slot = this.findings.lock();
-            let views = SourceViews {
-                policy: parts.access.policy().load_full(),
-                registry: parts.registry.view(),
-                virtual_servers: parts.virtual_servers.view(),
-                tools,
-            };
+            let views = SourceViews::of(parts, tools);
             let cache = match slot.take().and_then(|cache| cache.updated(&views)) {
                 Some(cache) => cache,
                 None => FindingsCache::new(parts, views)?,
@@ -200,7 +206,7 @@ impl FindingsCache {
 }
 
 /// The setup as far as findings depend on it. Servers, users and groups have little more than their names.
-fn outline(parts: &SetupDependencies, views: &SourceViews) -> Result<Setup, SetupError> {
+pub(super) fn outline(parts: &SetupDependencies, views: &SourceViews) -> Result<Setup, SetupError> {
     let mut setup = Setup::default();
     for kind in KINDS {
         (kind.export)(parts, &mut setup)?;

@@ -8,7 +8,7 @@
 //! - `kinds`: objects that commands and files write in one way; `references`: which field names which object
 //! - `files`: TOML, and the lines of errors; `names`, `tools`: names that match nothing; `difference`: two setups compared
 //! - `former`: renames, and moves between sources; `dependents`: what removals take, and restores bring back
-//! - `lineage`: unrelated files with one name
+//! - `lineage`: unrelated files with one name; `referrers`: the objects that name a withdrawn or a missing one
 //! - `rights`: who gains what; `risks`: what `--strict` refuses; `digest`: what `--digest` covers; `redaction`: masked credentials
 //! - `expectations`: whether they hold, and what a change does to them; `findings`: what is wrong with the current state
 //! - `parts`: the way from the handle to the type for each job
@@ -33,6 +33,7 @@ mod plan;
 mod progress;
 mod redaction;
 pub mod references;
+mod referrers;
 mod rights;
 mod risks;
 mod tools;
@@ -67,6 +68,7 @@ use files::ParsedFiles;
 pub use findings::{Finding, Findings};
 pub use plan::ApplyPlan;
 pub use progress::{AppliedFolder, FolderProgress, WaitingServer};
+pub use referrers::{Referrer, WithdrawnObject};
 
 const SETUP_SOURCES_LIFE_CYCLE: LifeCycle =
     LifeCycle::new(Restore::Replace, PersonalData::Retained, Audit::None);

@@ -64,7 +64,7 @@ impl<'a> KnownNames<'a> {
         names
     }
 
-    fn has(&self, reference: &Reference) -> bool {
+    pub fn has(&self, reference: &Reference) -> bool {
         let target = reference.target;
         let name = reference.name.as_str();
         if target == ReferenceTarget::Account {

@@ -28,6 +28,8 @@ pub struct ApplyPlan {
     /// The setups before and after the change. Renamed objects have their new names in both.
     pub before: Setup,
     pub after: Setup,
+    /// The users, groups, keys and rules after the change.
+    pub policy: std::sync::Arc<troupe_policy::Policy>,
     /// Whether the change has OpenAPI documents or gRPC descriptors that are not stored yet.
     pub has_new_descriptions: bool,
     /// The expectations of the files that were broken already, in words.
@@ -149,6 +151,7 @@ impl SetupPlanner<'_> {
             report,
             before,
             after,
+            policy: policy.into(),
             has_new_descriptions: false,
             broken_expectations,
             draft,

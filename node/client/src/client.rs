@@ -14,7 +14,7 @@ use std::{
 };
 
 use futures::StreamExt;
-use http::HeaderMap;
+use http::{HeaderMap, HeaderValue, header};
 use parking_lot::Mutex;
 use percent_encoding::percent_decode_str;
 use reqwest::{Method, RequestBuilder, StatusCode};
@@ -49,7 +49,7 @@ pub const NODE_FILE: &str = "node.json";
 pub const ADMIN_KEY_FILE: &str = "admin.key";
 
 /// The end of the error for a change whose response did not arrive.
-const OUTCOME_UNKNOWN: &str = "the outcome is unknown, so check whether the request took effect";
+pub(crate) const OUTCOME_UNKNOWN: &str = "the outcome is unknown, so check whether the request took effect";
 /// The same for a tool call.
 const CALL_OUTCOME_UNKNOWN: &str = "the outcome is unknown, so check whether the request took effect. A long call may \
     continue; see `troupe call list --running`";
@@ -380,6 +380,20 @@ impl Client {
 
     /// `if_broken` ends the error for a change whose response did not arrive.
     async fn answer_to(&self, request: RequestBuilder, if_broken: &str) -> Result<Value, CliError> {
+        Ok(self.tagged_answer_to(request, if_broken).await?.0)
+    }
+
+    /// A request that the caller completes, for [`Self::tagged_answer_to`].
+    pub(crate) fn request(&self, method: Method, path: &[&str], query: &[(&str, String)]) -> RequestBuilder {
+        self.authorized(self.http.request(method, self.url(path, query)))
+    }
+
+    /// The response with its `ETag`.
+    pub(crate) async fn tagged_answer_to(
+        &self,
+        request: RequestBuilder,
+        if_broken: &str,
+    ) -> Result<(Value, Option<HeaderValue>), CliError> {
         let (http, request) = request.build_split();
         let request = request.map_err(|error| self.unreachable(&error))?;
         let is_change = !request.method().is_safe();
@@ -412,13 +426,15 @@ impl Client {
                 self.warnings.lock().push((decoded(text), names.next()));
             }
         }
+        let tag = answer.headers().get(header::ETAG).cloned();
         let bytes = answer.bytes().await.map_err(failed)?;
         if status.is_success() {
-            return if bytes.is_empty() {
-                Ok(Value::Null)
+            let body = if bytes.is_empty() {
+                Value::Null
             } else {
-                read_json(&bytes)
+                read_json(&bytes)?
             };
+            return Ok((body, tag));
         }
         Err(self.refused(status, path, &bytes))
     }

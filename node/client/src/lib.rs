@@ -6,6 +6,7 @@
 //! # Layout
 //! - [`servers`], [`access`], [`cluster`], [`assistant`], [`mcp_clients`]: the commands, one file per family
 //! - `target`: the flags that select a node; `header_option`: `--header`; [`client`]: finds the node and its key, and sends requests
+//! - `change`: how a command changes an object: the consequences first, and no other change is undone
 //! - [`error`]: error messages and exit codes; [`output`]: tables and text for people, JSON for programs; `prompt`: questions
 //! - [`unknown_names`], `tool_details`: warnings about names and arguments that match nothing; `tool_name`: the spellings of a tool
 //! - `running_calls`, `tool_result`: what `troupe call` and `troupe tool call` share; `tool_count`: the hint for many tools
@@ -13,6 +14,7 @@
 
 pub mod access;
 pub mod assistant;
+mod change;
 pub mod client;
 pub mod cluster;
 pub mod duration;

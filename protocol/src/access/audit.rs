@@ -114,8 +114,11 @@ pub struct AuditQuery {
     pub principal: Option<String>,
     /// Only this action, or all actions that start with this text: `server` matches `server.register`.
     pub action: Option<String>,
-    /// Only subjects that contain this text.
+    /// Only subjects that contain this text. The ID of a rule and the tool of an approval count too.
     pub subject: Option<String>,
+    /// Only the history of one object: `servers/NAME`, `rules/ID`, `users/NAME` or `groups/NAME`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub object: Option<String>,
     /// Only events that affect the user with this name or ID.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub person: Option<String>,

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::{NewAccessRule, RuleCaller, RuleId};
+use crate::consequence::{Consequence, ConsequenceKind};
 use crate::text::escaped;
 
 /// Maximum number of names in one line. `--dry-run --json` prints all.
@@ -111,40 +112,49 @@ pub struct AccessImpact {
 impl AccessImpact {
     /// The impact as lines of text.
     pub fn describe(&self) -> String {
-        let mut lines = Vec::new();
-        if !self.closed.is_empty() {
-            lines.push(format!(
-                "closes {}: only calls that an allow rule covers are permitted",
-                listed(&self.closed)
-            ));
-        }
-        if !self.opened.is_empty() {
-            lines.push(format!(
-                "opens {} to every user: no allow rule is left",
-                listed(&self.opened)
-            ));
-        }
-        for (verb, all) in [("gain", &self.gains), ("lose", &self.losses)] {
-            lines.extend(all.iter().map(
-                |AffectedCalls {
-                     callers,
-                     servers,
-                     calls,
-                 }| {
-                    let ending = if callers.len() == 1 { "s" } else { "" };
-                    format!(
-                        "{} {verb}{ending} at {}: {}",
-                        listed(callers),
-                        listed(servers),
-                        escaped(calls)
-                    )
-                },
-            ));
-        }
+        let mut lines = Vec::from_iter(self.consequences().into_iter().map(|item| item.text));
         if self.gains.is_empty() && self.losses.is_empty() {
             lines.push("no current user or key gains or loses access".to_owned());
         }
         lines.join("\n")
+    }
+
+    /// The impact without its warnings.
+    pub fn consequences(&self) -> Vec<Consequence> {
+        let mut all = Vec::new();
+        if !self.closed.is_empty() {
+            // Those who lose by it are listed.
+            all.push(ConsequenceKind::Warning.of(format!(
+                "closes {}: only calls that an allow rule covers are permitted",
+                listed(&self.closed)
+            )));
+        }
+        if !self.opened.is_empty() {
+            all.push(ConsequenceKind::Opening.of(format!(
+                "opens {} to every user: no allow rule is left",
+                listed(&self.opened)
+            )));
+        }
+        for (kind, verb, affected) in [
+            (ConsequenceKind::Gain, "gain", &self.gains),
+            (ConsequenceKind::Loss, "lose", &self.losses),
+        ] {
+            for AffectedCalls {
+                callers,
+                servers,
+                calls,
+            } in affected
+            {
+                let ending = if callers.len() == 1 { "s" } else { "" };
+                all.push(kind.of(format!(
+                    "{} {verb}{ending} at {}: {}",
+                    listed(callers),
+                    listed(servers),
+                    escaped(calls)
+                )));
+            }
+        }
+        all
     }
 }
 

@@ -359,6 +359,11 @@ impl NewAccessRule {
         }
     }
 
+    /// Whether this is a list of the only servers for exactly this caller.
+    pub fn is_server_list_of(&self, caller: &RuleCaller) -> bool {
+        self.except_servers.is_some() && self.callers.iter().all(|named| named == caller)
+    }
+
     /// A rule for whole servers.
     pub fn new(effect: RuleEffect, callers: Vec<RuleCaller>, servers: Vec<String>) -> Self {
         Self {

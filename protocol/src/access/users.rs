@@ -259,6 +259,19 @@ pub struct UserPatch {
     pub expires_at: Option<Option<Timestamp>>,
 }
 
+impl UserPatch {
+    /// The user after this change.
+    pub fn applied_to(&self, user: &User) -> User {
+        User {
+            role: self.role.unwrap_or(user.role),
+            is_deactivated: self.is_deactivated.unwrap_or(user.is_deactivated),
+            groups: self.groups.as_ref().unwrap_or(&user.groups).clone(),
+            expires_at: self.expires_at.unwrap_or(user.expires_at),
+            ..user.clone()
+        }
+    }
+}
+
 /// A link that signs a user in once.
 #[derive(Clone, Serialize, Deserialize, ToSchema)]
 pub struct UserInvitation {
@@ -268,7 +281,7 @@ pub struct UserInvitation {
     pub expires_at: Timestamp,
 }
 
-/// Request for a new group, or for a change of its claims.
+/// Request for a new group, or for a change of a group.
 #[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -284,6 +297,37 @@ pub struct NewGroup {
     pub audits: Option<bool>,
     /// Whether the members are planners. Default: the current value of an existing group.
     pub plans: Option<bool>,
+    /// Names of users who become members.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub join: Vec<String>,
+    /// Names of users who are no longer members by name.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub leave: Vec<String>,
+    /// The only servers that the members may use; `null` lifts the list. Default: the current list of an existing group.
+    #[serde(default, deserialize_with = "stated")]
+    #[schema(value_type = Option<Vec<String>>)]
+    pub only_servers: Option<Option<Vec<String>>>,
+}
+
+impl NewGroup {
+    /// The rule for a new list of the only servers.
+    pub fn rule(&self) -> Option<NewAccessRule> {
+        let callers = vec![RuleCaller::Group(self.name.clone())];
+        Some(NewAccessRule::only(callers, self.only_servers.clone()??))
+    }
+}
+
+/// A group with all that a request can change.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct GroupDetail {
+    /// The group as in a list.
+    #[serde(flatten)]
+    pub listed: ListedGroup,
+    /// The users who are members by name, and not only by a claim.
+    pub named_members: Vec<String>,
+    /// The group's own list of the only servers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub only_servers: Option<Vec<String>>,
 }
 
 /// A group of users. Access rules name it as `group:NAME`.

@@ -127,6 +127,14 @@ pub struct CollectionPatch {
     pub take_over: bool,
 }
 
+/// Request for an empty collection.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewCollection {
+    /// Name of the collection.
+    pub name: CollectionName,
+}
+
 /// Options for the removal of a collection.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]

@@ -35,6 +35,12 @@ pub struct ServerAccount {
     pub cannot_renew: bool,
     /// Time at which a login that cannot be renewed ends; absent if the authorization server named none.
     pub ends_at: Option<Timestamp>,
+    /// Whether the server could not be asked when the values were set, nor since.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_untested: bool,
+    /// Whether the server has rejected the values of this request. The account is then as it was before.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_rejected: bool,
     /// Reason why calls cannot use the account: the server rejected new values, or rejected the credentials in the last
     /// call through this node.
     pub problem: Option<String>,

@@ -120,6 +120,8 @@ pub struct ServerDetail {
     pub sharing_effect: Option<String>,
     /// In the response to a change: the number of personal accounts that were given for the former origin or program.
     pub accounts_disconnected: Option<u32>,
+    /// For administrators: the command line or URL, with credentials masked.
+    pub masked_target: Option<String>,
     /// Registry metadata of the latest version.
     pub official: OfficialMeta,
     /// All published versions, newest first.

@@ -312,6 +312,11 @@ async fn a_person_enters_a_token_and_disconnects_the_account() {
     assert_eq!(accepted["is_connected"], true, "{accepted}");
     wait_used(&ada).await;
 
+    let mistyped = ada.put(account, &token("mistyped")).await.ok();
+    assert_eq!(mistyped["is_rejected"], true, "{mistyped}");
+    let called = ada.post(CALL, &json!({ "arguments": {} })).await;
+    assert!(called.text.contains("assigned to ada"), "{called:?}");
+
     // An administrator enters the token of a program.
     let program = json!({ "name": "report", "kind": "program" });
     node.api.post("/api/v1/users", &program).await.ok();
@@ -355,6 +360,46 @@ async fn a_person_enters_a_token_and_disconnects_the_account() {
     assert_eq!(accounts["items"][0]["is_connected"], false, "{accounts}");
     assert_folder_clean(&node.data(), &tracker.issued());
     assert_clean("the node's output", node.log().as_bytes(), &tracker.issued());
+}
+
+#[tokio::test]
+async fn an_account_says_that_it_is_untested_or_why_it_was_disconnected() {
+    let tracker = IssueTracker::start().await;
+    let node = Node::start().await;
+    let headers = json!({ "Authorization": "Bearer ${secret:mine/token}" });
+    let server = json!({ "name": "tracker", "url": tracker.url, "headers": headers });
+    let tested = node.api.post("/api/v1/servers/test", &server).await.ok();
+    assert_eq!(tested["ok"], true, "{tested}");
+    node.api.post("/api/v1/servers", &server).await.ok();
+    let ada = node.api.with_key(Some(&key_of(&node, "ada").await));
+    let token = json!({ "values": { "token": tracker.create_token("ada") } });
+    ada.put("/api/v1/accounts/tracker", &token).await.ok();
+    let account = async || ada.get("/api/v1/accounts").await.ok()["items"][0].take();
+    assert!(account().await["is_untested"].is_null());
+
+    // Nothing listens there.
+    let moving = [
+        "server",
+        "set",
+        "tracker",
+        "--wait",
+        "0",
+        "--url",
+        "http://127.0.0.1:1/mcp",
+    ];
+    let moved = node.cli(&moving).await;
+    assert!(
+        moved
+            .stderr
+            .contains("personal accounts at tracker are disconnected: 1"),
+        "{}",
+        moved.stderr
+    );
+    let problem = account().await["problem"].to_string();
+    assert!(problem.contains("got another address"), "{problem}");
+    let stored = ada.put("/api/v1/accounts/tracker", &token).await.ok();
+    assert_eq!(stored["is_untested"], true, "{stored}");
+    assert_eq!(account().await["is_untested"], true);
 }
 
 fn assert_clean(place: &str, content: &[u8], issued: &[String]) {

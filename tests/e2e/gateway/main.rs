@@ -5,6 +5,7 @@ mod accounts;
 mod approvals;
 mod bad_input;
 mod catalog;
+mod changes;
 mod clients;
 mod conformance;
 mod connect;

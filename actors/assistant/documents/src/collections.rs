@@ -12,6 +12,39 @@ use super::handle::{DocumentsHandle, PROPAGATION_TIMEOUT};
 use super::record::{CollectionRecord, DocumentRecord, SyncRecord, Uploader};
 
 impl DocumentsHandle {
+    /// Creates an empty, private collection of the principal.
+    ///
+    /// # Errors
+    /// When it exists, the principal has too many, or the write fails.
+    pub async fn create_collection(
+        &self,
+        name: &CollectionName,
+        principal: &Principal,
+    ) -> Result<(), DocumentError> {
+        if name.is_personal() {
+            return Err(DocumentError::CollectionExists(name.clone()));
+        }
+        let new = self.new_collection(name, principal)?;
+        self.shared.tools.trees.add_collection(&new).await?;
+        Ok(self.shared.refresh_view()?)
+    }
+
+    pub(crate) fn new_collection(
+        &self,
+        name: &CollectionName,
+        principal: &Principal,
+    ) -> Result<CollectionRecord, DocumentError> {
+        // Uploads could make no more collections than documents either.
+        let quota = self.shared.capacity.documents_per_user_max;
+        let view = self.view();
+        let collections = view.collections.values();
+        let own = collections.filter(|known| principal.has_identity(known.owner.identity()));
+        if own.count() >= quota {
+            return Err(DocumentError::CountQuota(quota));
+        }
+        Ok(CollectionRecord::private(name.clone(), Uploader::of(principal)))
+    }
+
     /// The collections that the principal may search or manages, by name.
     pub fn list_collections(&self, principal: &Principal) -> Vec<Collection> {
         let view = self.view();

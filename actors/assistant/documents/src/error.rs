@@ -73,6 +73,8 @@ pub enum DocumentError {
         "collection {0} belongs to another user; only its owner and its writers can add or remove documents"
     )]
     ForeignCollection(CollectionName),
+    #[error("collection {0} exists; choose another name")]
+    CollectionExists(CollectionName),
     #[error("collection {0} belongs to another user; ask its owner to change or remove it")]
     NotManaged(CollectionName),
     #[error(transparent)]
@@ -212,7 +214,7 @@ impl Coded for DocumentError {
             Self::Query(QueryError::TooSlow) => Code::DeadlineExceeded,
             Self::Query(_) | Self::NoPage { .. } | Self::NothingToSee(_) => Code::ArgumentsInvalid,
             Self::ForeignCollection(_) | Self::NotManaged(_) | Self::HasOwner(_) => Code::Forbidden,
-            Self::Exists { .. } => Code::DocumentExists,
+            Self::Exists { .. } | Self::CollectionExists(_) => Code::DocumentExists,
             Self::NoVersionsYet(_) => Code::WireVersionUnsupported,
             Self::NotEmpty(_) => Code::StillInUse,
             Self::Closed(_) => Code::WriteConflict,

@@ -24,6 +24,17 @@ pub fn secrets_in_use(store: &Store) -> BTreeSet<SecretName> {
 }
 
 impl LanguageModelHandle {
+    /// The name of each model, with each secret that it uses or that would hold its key.
+    pub fn secrets(&self) -> Vec<(String, SecretName)> {
+        let mut all = Vec::new();
+        for (key, record) in tree(&self.parts.store).scan_prefix("").flatten() {
+            let of_headers = record.headers.values().flat_map(SecretTemplate::secrets);
+            let secrets = of_headers.chain(SecretName::new(record.secret(&key)));
+            all.extend(secrets.map(|secret| (record.name().to_owned(), secret)));
+        }
+        all
+    }
+
     /// Nothing for a model without references.
     pub(super) fn sign_in(&self, record: &LanguageModelRecord) -> Option<SignIn> {
         let key = record

@@ -13,7 +13,7 @@ pub type Announcement = (Severity, String);
 const RECORD_EVENTS_MAX: usize = 50;
 
 /// The audited actions that can explain a change in the calls. Operators read these, so `{}` stands only for subjects that they know.
-const CHANGES: [(&str, &str); 30] = [
+const CHANGES: [(&str, &str); 31] = [
     ("server.register", "added the server {}"),
     ("server.import", "imported servers"),
     ("server.change", "changed the server {}"),
@@ -26,6 +26,7 @@ const CHANGES: [(&str, &str); 30] = [
     ("virtual.put", "saved the virtual server {}"),
     ("virtual.remove", "removed the virtual server {}"),
     ("access.add", "added an access rule"),
+    ("access.change", "changed an access rule"),
     ("access.remove", "removed an access rule"),
     ("access.default", "changed the default access"),
     ("limit.set", "set a limit"),

@@ -221,13 +221,18 @@ impl Catalogs {
         }
     }
 
-    /// The secrets to which catalogues refer.
-    pub fn secrets(&self) -> Vec<SecretName> {
-        let headers = self
-            .all()
-            .filter_map(|(_, record)| record.source)
-            .flat_map(|source| source.headers.into_values());
-        headers.flat_map(|template| template.secrets()).collect()
+    /// The name of each catalogue, with each secret to which it refers.
+    pub fn secrets(&self) -> Vec<(ServerName, SecretName)> {
+        let mut all = Vec::new();
+        for (name, record) in self.all() {
+            let headers = record
+                .source
+                .into_iter()
+                .flat_map(|source| source.headers.into_values());
+            let secrets = headers.flat_map(|template| template.secrets());
+            all.extend(secrets.map(|secret| (name.clone(), secret)));
+        }
+        all
     }
 
     /// With `replaces`, a catalogue that was removed or replaced meanwhile stays so.

@@ -9,7 +9,7 @@ use troupe_store::life_cycle::ServerRemoval;
 use troupe_store::replicated::RawRecord;
 use troupe_store::{RecordBatch, StoreError};
 
-use crate::account_origin::account_origin;
+use crate::accounts::origin::account_origin;
 use crate::draft::seal::login_secret;
 use crate::error::RegistryError;
 use crate::record::ServerRecord;

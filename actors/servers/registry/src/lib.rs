@@ -16,7 +16,8 @@
 //! - `data_path`: whether a command names a data file, which binds it to a node
 //! - `answer_within`: the settings that let tool calls outlive their callers
 //! - `setup`: servers as a setup has them, and many changes as one batch
-//! - `dependents`: what else is stored under a server's name; `soft_deleted`: where removals keep it; `account_origin`: who gets accounts
+//! - `dependents`: what else is stored under a server's name; `soft_deleted`: where removals keep it
+//! - `accounts`: what it knows of personal accounts; `former_definitions`: the way back to what has worked
 //! - [`install`]: an entry of a catalogue as a server
 //! - [`proposal`]: the permissions that paths and URLs propose; [`recipe`]: what recipes add; [`sandbox_warnings`]: what is lacking
 //! - [`server_data`]: the folders of recipes without the sandbox, which no change may hide
@@ -27,13 +28,14 @@
 //!
 //! Whether servers answer is the business of `troupe_connections::health`, talking to them that of `troupe_connections::upstream`.
 
-mod account_origin;
+pub mod accounts;
 mod answer_within;
 mod data_path;
 mod dependents;
 mod draft;
 mod erasure;
 mod error;
+pub mod former_definitions;
 pub mod import;
 pub mod install;
 mod list;
@@ -60,7 +62,7 @@ mod storage;
 mod view;
 pub mod virtual_servers;
 
-pub use account_origin::{account_origin, origin_of, without_version};
+pub use accounts::origin::{account_origin, changes_account_origin, origin_of, without_version};
 pub use data_path::CommandFiles;
 pub use dependents::account_of;
 pub use draft::seal::login_secret;
@@ -86,4 +88,6 @@ pub use virtual_servers::{VirtualServer, VirtualServerError, VirtualServersHandl
 pub fn open_trees(store: &troupe_store::Store) {
     storage::RegistryStorage::new(store);
     virtual_servers::tree(store);
+    former_definitions::tree(store);
+    accounts::untested::tree(store);
 }

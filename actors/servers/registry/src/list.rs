@@ -131,6 +131,7 @@ impl RegistryView {
             summary: self.summary(name, health, audience)?,
             manifest: audience.manifest(&entry.manifest),
             operation,
+            masked_target: None,
             restrictions: Vec::new(),
             refusals: Vec::new(),
             package: None,

@@ -12,7 +12,7 @@ use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::{Conflict, RawRecord, RecordVersion};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 
-use crate::account_origin::account_origin;
+use crate::accounts::origin::account_origin;
 use crate::record::{self, StoredRecord, server_key};
 
 pub(crate) const TREE: &str = "set_aside";
@@ -228,6 +228,28 @@ impl SoftDeletedTree {
             }
         }
         Ok(())
+    }
+
+    /// When the account that owns these secrets was disconnected because its server got another origin, within the last seven days.
+    ///
+    /// # Errors
+    /// When the store cannot read.
+    pub fn disconnected_at(
+        &self,
+        server: &ServerName,
+        is_own: impl Fn(&str) -> bool,
+    ) -> Result<Option<Timestamp>, StoreError> {
+        for summary in self.under(DeletionReason::OriginChanged, server.as_str())? {
+            let items = self.take(&mut RecordBatch::default(), &summary)?;
+            if items
+                .iter()
+                .filter_map(|item| item.key.strip_prefix(troupe_secrets::vault::SECRET_PREFIX))
+                .any(&is_own)
+            {
+                return Ok(Some(summary.at));
+            }
+        }
+        Ok(None)
     }
 
     /// The version of a server's record, if it has the origin of this transport. Reads the store: a view may lag behind the vault.

@@ -55,7 +55,8 @@ impl ObjectCommands<'_> {
             is_only_virtual: &is_only_virtual,
         };
         let mut batch = RecordBatch::default();
-        let record = put::<K>(&context, &mut batch, name, wanted)?.ok_or_else(|| not_found::<K>(name))?;
+        let record =
+            put::<K>(&context, &mut batch, name, wanted)?.ok_or_else(|| ObjectError::not_found::<K>(name))?;
         self.setups.objects().check_room::<K>(name)?;
         Ok(PreparedObject { record, batch })
     }
@@ -95,7 +96,7 @@ impl ObjectCommands<'_> {
             .linearize(Deadline::within(WRITE_TIMEOUT))
             .await?;
         if !K::tree(&self.setups.parts).contains(name)? {
-            return Err(not_found::<K>(name));
+            return Err(ObjectError::not_found::<K>(name));
         }
         K::remove_into(&self.setups.parts, &mut batch, name);
         self.setups.objects().write_object::<K>(batch).await
@@ -107,14 +108,5 @@ impl ObjectCommands<'_> {
         }
         K::refresh(&self.setups.parts).await;
         Ok(())
-    }
-}
-
-fn not_found<K: ObjectKind>(name: &str) -> ObjectError {
-    let noun = K::NOUN;
-    let command = K::COMMAND;
-    ObjectError::Refused {
-        code: K::NOT_FOUND,
-        text: format!("{noun} {name:?} does not exist; see `troupe {command} list`"),
     }
 }

@@ -115,6 +115,16 @@ pub enum ObjectError {
 }
 
 impl ObjectError {
+    /// The error for a name that no object of a kind has.
+    pub fn not_found<K: ObjectKind>(name: &str) -> Self {
+        let noun = K::NOUN;
+        let command = K::COMMAND;
+        Self::Refused {
+            code: K::NOT_FOUND,
+            text: format!("{noun} {name:?} does not exist; see `troupe {command} list`"),
+        }
+    }
+
     /// Keeps the code and the text of an error.
     pub fn of(error: impl Coded) -> Self {
         Self::Refused {

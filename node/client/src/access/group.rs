@@ -3,13 +3,16 @@
 use std::process::ExitCode;
 
 use clap::Subcommand;
+use http::Method;
 use serde_json::{Value, json};
 use troupe_protocol::{
-    access::{Group, ListedGroup, ListedUser, NewGroup, User, UserPatch},
+    access::{Group, ListedGroup, NewGroup},
     api::Page,
+    error::{Code, Problem},
 };
 
 use super::user::{limit, read};
+use crate::change::{ChangeArgs, note_replaced};
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::{Output, Table};
@@ -54,6 +57,8 @@ pub enum GroupCommand {
         /// Take --plans back.
         #[arg(long, conflicts_with = "plans")]
         no_plans: bool,
+        #[command(flatten)]
+        change: ChangeArgs,
     },
     /// List the groups and their members.
     #[command(alias = "ls")]
@@ -65,6 +70,8 @@ pub enum GroupCommand {
         /// Names of the users.
         #[arg(required = true)]
         users: Vec<String>,
+        #[command(flatten)]
+        change: ChangeArgs,
     },
     /// Remove users from a group.
     Leave {
@@ -73,6 +80,8 @@ pub enum GroupCommand {
         /// Names of the users.
         #[arg(required = true)]
         users: Vec<String>,
+        #[command(flatten)]
+        change: ChangeArgs,
     },
     /// Remove a group, but not the users in the group.
     ///
@@ -80,6 +89,8 @@ pub enum GroupCommand {
     Remove {
         /// Name of the group.
         name: String,
+        #[command(flatten)]
+        change: ChangeArgs,
     },
 }
 
@@ -95,73 +106,85 @@ pub async fn run(client: &Client, command: GroupCommand, output: Output) -> Resu
             no_audits,
             plans,
             no_plans,
+            change,
         } => {
-            let groups = read::<Page<Group>>(
-                client
-                    .get(&["groups"], &[limit(), ("search", name.clone())])
-                    .await?,
-            )?;
-            let known = groups.items.into_iter().find(|group| group.name == name);
-            let mut before = known.map(|group| group.claims).unwrap_or_default();
-            let claims = (no_claims || !claims.is_empty()).then_some(claims);
-            before.retain(|claim| claims.as_ref().is_some_and(|claims| !claims.contains(claim)));
-            let put = client
-                .post(
-                    &["groups"],
-                    &NewGroup {
-                        name,
-                        claims,
-                        owns: (no_owns || !owns.is_empty()).then_some(owns),
-                        audits: (audits || no_audits).then_some(audits),
-                        plans: (plans || no_plans).then_some(plans),
-                    },
-                )
+            let new = NewGroup {
+                name,
+                claims: (no_claims || !claims.is_empty()).then_some(claims),
+                owns: (no_owns || !owns.is_empty()).then_some(owns),
+                audits: (audits || no_audits).then_some(audits),
+                plans: (plans || no_plans).then_some(plans),
+                ..NewGroup::default()
+            };
+            let put = client.change(Method::POST, &["groups"]).previewed(change, output);
+            let put = put
+                .merge(&["groups", &new.name], async |_: Option<&Group>| Ok(&new))
                 .await?;
-            output.show(put, |group: Group| format!("saved group {}", group.name))?;
-            if !before.is_empty() {
-                output.note(&format!(
-                    "the group no longer has these claims: {}",
-                    before.join(", ")
-                ));
+            if let Some((before, after)) = put {
+                if let Some(before) = before {
+                    note_replaced(&new.name, &before, &after, output);
+                }
+                output.show(after, |group: Group| format!("saved group {}", group.name))?;
             }
         }
         GroupCommand::List => {
             let groups = client.get(&["groups"], &[limit()]).await?;
             output.show(groups, |page: Page<ListedGroup>| describe_groups(page.items))?;
         }
-        GroupCommand::Join { group, users } => {
-            for name in &users {
-                change_groups(client, name, |groups| {
-                    if !groups.contains(&group) {
-                        groups.push(group.clone());
-                    }
-                })
-                .await?;
+        GroupCommand::Join { group, users, change } => {
+            let new = NewGroup {
+                name: group,
+                join: users,
+                ..NewGroup::default()
+            };
+            if change_members(client, &new, change, output).await? {
+                output.show(json!({}), |_: Value| {
+                    format!("{} joined {}", new.join.join(", "), new.name)
+                })?;
             }
-            output.show(json!({}), |_: Value| {
-                format!("{} joined {group}", users.join(", "))
-            })?;
         }
-        GroupCommand::Leave { group, users } => leave(client, &group, users, output).await?,
-        GroupCommand::Remove { name } => {
-            let answer = client.delete(&["groups", &name]).await?;
-            output.show(answer, |_: Value| format!("removed group {name}"))?;
+        GroupCommand::Leave { group, users, change } => {
+            let new = NewGroup {
+                name: group,
+                leave: users,
+                ..NewGroup::default()
+            };
+            if change_members(client, &new, change, output).await? {
+                show_left(client, new, output).await?;
+            }
+        }
+        GroupCommand::Remove { name, change } => {
+            let done = format!("removed group {name}");
+            client.remove(&["groups", &name], change, output, &done).await?;
         }
     }
     Ok(ExitCode::SUCCESS)
 }
 
-async fn leave(client: &Client, group: &str, users: Vec<String>, output: Output) -> Result<(), CliError> {
-    let mut left = Vec::new();
-    let mut staying = Vec::new();
-    for name in users {
-        let changed = change_groups(client, &name, |groups| groups.retain(|known| known != group)).await?;
-        if changed.member_of.iter().any(|known| known == group) {
-            staying.push(name);
-        } else {
-            left.push(name);
-        }
-    }
+/// Returns whether the change was made.
+async fn change_members(
+    client: &Client,
+    new: &NewGroup,
+    args: ChangeArgs,
+    output: Output,
+) -> Result<bool, CliError> {
+    let name = &new.name;
+    // The request would create a group with a mistyped name.
+    let edit = async |known: Option<&Group>| {
+        let detail = format!("group {name:?} does not exist; see `troupe group list`");
+        known
+            .map(|_| new)
+            .ok_or_else(|| CliError::Problem(Box::new(Problem::new(Code::GroupNotFound, detail))))
+    };
+    let change = client.change(Method::POST, &["groups"]).previewed(args, output);
+    Ok(change.merge(&["groups", name], edit).await?.is_some())
+}
+
+async fn show_left(client: &Client, new: NewGroup, output: Output) -> Result<(), CliError> {
+    let group = &new.name;
+    let members = read::<ListedGroup>(client.get(&["groups", group], &[]).await?)?.members;
+    let (staying, left): (Vec<String>, Vec<String>) =
+        new.leave.into_iter().partition(|name| members.contains(name));
     let mut lines = Vec::new();
     if !left.is_empty() {
         lines.push(format!("{} left {group}", left.join(", ")));
@@ -177,20 +200,6 @@ async fn leave(client: &Client, group: &str, users: Vec<String>, output: Output)
         json!({ "members_by_claim": staying })
     };
     output.show(answer, |_: Value| lines.join("\n"))
-}
-
-async fn change_groups(
-    client: &Client,
-    name: &str,
-    change: impl FnOnce(&mut Vec<String>),
-) -> Result<ListedUser, CliError> {
-    let mut groups = read::<User>(client.get(&["users", name], &[]).await?)?.groups;
-    change(&mut groups);
-    let patch = UserPatch {
-        groups: Some(groups),
-        ..UserPatch::default()
-    };
-    read(client.patch(&["users", name], &patch).await?)
 }
 
 fn describe_groups(groups: Vec<ListedGroup>) -> String {

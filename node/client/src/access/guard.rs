@@ -3,6 +3,7 @@
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
+use http::Method;
 use serde_json::Value;
 use similar::TextDiff;
 use troupe_protocol::{
@@ -16,6 +17,7 @@ use troupe_protocol::{
     pattern::names_tool,
 };
 
+use crate::change::note_missing_names;
 use crate::client::Client;
 use crate::duration::milliseconds;
 use crate::error::CliError;
@@ -47,7 +49,7 @@ pub enum GuardCommand {
     },
 }
 
-#[derive(Debug, Args)]
+#[derive(Debug, Clone, Args)]
 pub struct SetArgs {
     /// Name of the guard.
     name: String,
@@ -159,42 +161,11 @@ fn place(text: &str) -> Result<GuardPlace, String> {
 pub async fn run(client: &Client, command: GuardCommand, output: Output) -> Result<ExitCode, CliError> {
     let limit = ("limit", PAGE_ITEMS_MAX.to_string());
     match command {
-        GuardCommand::Set(args) => {
-            let name = args.name.clone();
-            let search = ("search", name.clone());
-            let known = client.get(&["guards"], &[limit, search]).await?;
-            let known: Page<Guard> =
-                serde_json::from_value(known).map_err(|error| CliError::unknown_format(&error))?;
-            let known = known.items.into_iter().find(|guard| guard.name == name);
-            let known = known.map(|guard| guard.definition);
-            let has_new_tools = !args.tools.is_empty();
-            let mut definition = definition(*args, known.clone())?;
-            if has_new_tools {
-                definition.tools =
-                    tool_name::patterns(client, &definition.tools, &definition.servers).await?;
-            }
-            let names = ReferencedNames {
-                servers: definition.servers.clone(),
-                tools: definition.tools.clone(),
-            };
-            unknown_names::warn_of_access(client, names, output).await;
-            let set = client.put(&["guards", &name], &definition).await?;
-            output.show(set, |guard: Guard| {
-                format!("{}: {}", guard.name, does(&guard.definition))
-            })?;
-            if let Some(before) = known
-                .as_ref()
-                .map(does)
-                .filter(|before| *before != does(&definition))
-            {
-                output.note(&format!(
-                    "note: this replaces the guard's former function ({before})"
-                ));
-            }
-        }
+        GuardCommand::Set(args) => set(client, *args, output).await?,
         GuardCommand::List => {
             let guards = client.get(&["guards"], &[limit]).await?;
             output.show(guards, |page: Page<Guard>| describe_list(page.items))?;
+            note_missing_names(client, "guards", output).await;
         }
         GuardCommand::Remove { name } => {
             let answer = client.delete(&["guards", &name]).await?;
@@ -234,6 +205,37 @@ pub async fn run(client: &Client, command: GuardCommand, output: Output) -> Resu
         }
     }
     Ok(ExitCode::SUCCESS)
+}
+
+async fn set(client: &Client, args: SetArgs, output: Output) -> Result<(), CliError> {
+    let edit = async |known: Option<&Guard>| {
+        let mut definition = definition(args.clone(), known.map(|guard| guard.definition.clone()))?;
+        if !args.tools.is_empty() {
+            definition.tools = tool_name::patterns(client, &definition.tools, &definition.servers).await?;
+        }
+        let names = ReferencedNames {
+            servers: definition.servers.clone(),
+            tools: definition.tools.clone(),
+        };
+        unknown_names::warn_of_access(client, names, output).await;
+        Ok(definition)
+    };
+    let path = ["guards", args.name.as_str()];
+    let Some((known, set)) = client.change(Method::PUT, &path).merge(&path, edit).await? else {
+        return Ok(());
+    };
+    output.show(set, |guard: Guard| {
+        let function = does(&guard.definition);
+        if let Some(before) = known
+            .map(|known| does(&known.definition))
+            .filter(|before| *before != function)
+        {
+            output.note(&format!(
+                "note: this replaces the guard's former function ({before})"
+            ));
+        }
+        format!("{}: {function}", guard.name)
+    })
 }
 
 /// The definition with the changes that the options name.

@@ -1,16 +1,17 @@
-//! What a change of access rules does, in words; the question before a server opens to every user.
+//! What a change of access rules does, in words.
 
 use serde_json::json;
 use troupe_protocol::{
-    access::{AccessChange, AccessDefault, AccessImpact, NewAccessRule, RuleCaller, RuleEffect},
+    access::{AccessChange, AccessDefault, AccessImpact, NewAccessRule, RuleCaller, RuleEffect, RuleId},
     api::WARNING_CHARS_MAX,
+    consequence::Consequences,
     text::shortened,
 };
 
+use crate::change::ChangeArgs;
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::{Output, quoted};
-use crate::prompt::{ask_yes, has_terminal};
 
 /// What a list of the only servers leaves in any case.
 pub const BUILTIN_SERVER_STAYS: &str =
@@ -22,7 +23,8 @@ pub struct ChangePreview {
     impact: Option<AccessImpact>,
     /// Whether the change is about a rule that requires approval, which neither opens nor closes anything.
     is_about_approval: bool,
-    is_dry_run: bool,
+    args: ChangeArgs,
+    output: Output,
 }
 
 impl ChangePreview {
@@ -30,7 +32,7 @@ impl ChangePreview {
     pub async fn of(
         client: &Client,
         change: &AccessChange,
-        is_dry_run: bool,
+        args: ChangeArgs,
         output: Output,
     ) -> Result<Self, CliError> {
         let impact: Option<AccessImpact> = match client.post(&["access", "preview"], change).await {
@@ -38,10 +40,15 @@ impl ChangePreview {
                 Some(serde_json::from_value(answer).map_err(|error| CliError::unknown_format(&error))?)
             }
             // The change itself reports a mistake.
-            Err(CliError::Problem(problem)) if !is_dry_run && problem.status < 500 => None,
+            Err(CliError::Problem(problem)) if !args.dry_run && problem.status < 500 => None,
             Err(error) => return Err(error),
         };
         for warning in impact.iter().flat_map(|impact| &impact.warnings) {
+            // The command has warned of an unknown tool by itself.
+            let is_doubted = |name: &String| warning.contains(&format!("`{name}`"));
+            if client.doubted.lock().iter().any(is_doubted) {
+                continue;
+            }
             output.note(&format!("warning: {warning}"));
             client
                 .printed_warnings
@@ -52,14 +59,13 @@ impl ChangePreview {
         Ok(Self {
             impact,
             is_about_approval,
-            is_dry_run,
+            args,
+            output,
         })
     }
 
-    pub fn has_existing_rule(&self) -> bool {
-        self.impact
-            .as_ref()
-            .is_some_and(|impact| impact.existing_rule.is_some())
+    pub fn existing_rule(&self) -> Option<RuleId> {
+        self.impact.as_ref()?.existing_rule
     }
 
     /// What a person may not expect of this new rule.
@@ -81,29 +87,26 @@ impl ChangePreview {
         ))
     }
 
-    /// Asks a person at a terminal if the change opens a server to every user.
-    pub fn confirm(&self, question: &str, is_confirmed: bool) -> Result<(), CliError> {
-        let opening = self.impact.as_ref().filter(|impact| !impact.opened.is_empty());
-        let Some(impact) = opening else {
-            return Ok(());
-        };
-        if is_confirmed || !has_terminal() {
-            return Ok(());
-        }
-        ask_yes(&format!("{}\n{question}", impact.describe()))
-    }
-
-    /// Prints who gains and who loses: as the answer of a dry run, else as a note.
-    pub fn show(self, output: Output) -> Result<(), CliError> {
-        match self.impact {
-            Some(impact) if self.is_dry_run => {
+    /// Shows who gains and who loses. Returns whether the change is to be sent.
+    pub fn is_confirmed(&self) -> Result<bool, CliError> {
+        let output = self.output;
+        match &self.impact {
+            Some(impact) if self.args.dry_run => {
                 output.note("dry run, nothing is changed:");
-                return output.show(json!(impact), |impact: AccessImpact| impact.describe());
+                output.show(json!(impact), |impact: AccessImpact| impact.describe())?;
             }
-            Some(impact) if !self.is_about_approval => output.note(&impact.describe()),
+            Some(impact) if !self.is_about_approval => {
+                let mut consequences = Consequences::from(impact.consequences());
+                // In the order in which a dry run has them.
+                consequences.items = impact.consequences();
+                self.args.confirm(&consequences, output)?;
+                if impact.gains.is_empty() && impact.losses.is_empty() {
+                    output.note(&AccessImpact::default().describe());
+                }
+            }
             _ => {}
         }
-        Ok(())
+        Ok(!self.args.dry_run)
     }
 }
 

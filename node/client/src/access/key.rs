@@ -221,6 +221,7 @@ pub async fn run(
         KeyCommand::List => {
             let keys = client.get(&["keys"], &[]).await?;
             output.show(keys, |page: Page<KeyInfo>| describe_list(page.items))?;
+            crate::change::note_missing_names(client, "keys", output).await;
         }
         KeyCommand::Rotate(args) => return rotate::run(client, target, args, output).await,
         KeyCommand::Revoke(args) => revoke::run(client, args, output).await?,

@@ -3,6 +3,7 @@
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
+use http::Method;
 use serde_json::Value;
 use troupe_protocol::{
     api::{PAGE_ITEMS_MAX, Page},
@@ -13,6 +14,7 @@ use troupe_protocol::{
     mcp::names::exposed_name,
 };
 
+use crate::change::note_missing_names;
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::{Output, Table, duration, or_dash};
@@ -47,7 +49,7 @@ pub enum LimitCommand {
     },
 }
 
-#[derive(Debug, Args)]
+#[derive(Debug, Clone, Args)]
 pub struct SetArgs {
     /// Name of the limit.
     name: String,
@@ -155,35 +157,12 @@ fn share(text: &str) -> Result<LimitShare, String> {
 
 pub async fn run(client: &Client, command: LimitCommand, output: Output) -> Result<ExitCode, CliError> {
     match command {
-        LimitCommand::Set(mut args) => {
-            let name = args.name.clone();
-            let query = [("limit", PAGE_ITEMS_MAX.to_string()), ("search", name.clone())];
-            let known = client.get(&["limits"], &query).await?;
-            let known: Page<ListedLimit> =
-                serde_json::from_value(known).map_err(|error| CliError::unknown_format(&error))?;
-            let mut known = known.items.into_iter().map(|listed| listed.limit);
-            let known = known.find(|limit| limit.name == name);
-            for (priced, _) in &mut args.price {
-                let (server, tool) = tool_name::one(client, priced).await?;
-                *priced = exposed_name(&server, &tool);
-            }
-            let has_new_tool = args.tool.is_some();
-            let mut definition = definition(*args, known.map(|limit| limit.definition))?;
-            if has_new_tool && let Some(tool) = &mut definition.tool {
-                *tool = tool_name::pattern(client, tool, definition.server.as_slice()).await?;
-            }
-            for names in names(&definition) {
-                unknown_names::warn_of_access(client, names, output).await;
-            }
-            let set = client.put(&["limits", &name], &definition).await?;
-            output.show(set, |limit: Limit| {
-                format!("{}: {}", limit.name, limit.definition.describe())
-            })?;
-        }
+        LimitCommand::Set(args) => set(client, *args, output).await?,
         LimitCommand::List => {
             let limit = ("limit", PAGE_ITEMS_MAX.to_string());
             let limits = client.get(&["limits"], &[limit]).await?;
             output.show(limits, |page: Page<ListedLimit>| describe_list(page.items))?;
+            note_missing_names(client, "limits", output).await;
         }
         LimitCommand::Usage { user } => {
             let path = match &user {
@@ -201,6 +180,32 @@ pub async fn run(client: &Client, command: LimitCommand, output: Output) -> Resu
         }
     }
     Ok(ExitCode::SUCCESS)
+}
+
+async fn set(client: &Client, mut args: SetArgs, output: Output) -> Result<(), CliError> {
+    for (priced, _) in &mut args.price {
+        let (server, tool) = tool_name::one(client, priced).await?;
+        *priced = exposed_name(&server, &tool);
+    }
+    let edit = async |known: Option<&Limit>| {
+        let mut definition = definition(args.clone(), known.map(|limit| limit.definition.clone()))?;
+        if args.tool.is_some()
+            && let Some(tool) = &mut definition.tool
+        {
+            *tool = tool_name::pattern(client, tool, definition.server.as_slice()).await?;
+        }
+        for names in names(&definition) {
+            unknown_names::warn_of_access(client, names, output).await;
+        }
+        Ok(definition)
+    };
+    let path = ["limits", args.name.as_str()];
+    match client.change(Method::PUT, &path).merge(&path, edit).await? {
+        Some((_, set)) => output.show(set, |limit: Limit| {
+            format!("{}: {}", limit.name, limit.definition.describe())
+        }),
+        None => Ok(()),
+    }
 }
 
 /// The definition with the changes that the options name.

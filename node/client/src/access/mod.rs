@@ -3,6 +3,7 @@
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand, ValueEnum};
+use http::Method;
 use serde_json::Value;
 use troupe_protocol::{
     access::{
@@ -21,6 +22,7 @@ use super::{
     tool_details, tool_name,
     unknown_names::{self, ReferencedNames},
 };
+use crate::change::{ChangeArgs, note_missing_names, note_replaced};
 use crate::duration;
 
 pub mod approval;
@@ -59,9 +61,8 @@ pub enum AccessCommand {
         /// Servers or virtual servers, separated by spaces or commas.
         #[arg(required = true, num_args = 1.., value_delimiter = ',')]
         servers: Vec<String>,
-        /// Show who would gain and lose access, and change nothing.
-        #[arg(long)]
-        dry_run: bool,
+        #[command(flatten)]
+        change: ChangeArgs,
     },
     /// Show who may use a server, and why: people, programs, keys and connected clients.
     Who {
@@ -122,7 +123,7 @@ pub enum AccessCommand {
         /// Name or ID of the rule; see `troupe access list`.
         id: String,
         #[command(flatten)]
-        opening: OpeningArgs,
+        change: ChangeArgs,
     },
     /// Show or set whom new servers serve without an allow rule.
     ///
@@ -132,7 +133,7 @@ pub enum AccessCommand {
         /// Access to new servers [default: show the setting].
         access: Option<DefaultAccess>,
         #[command(flatten)]
-        opening: OpeningArgs,
+        change: ChangeArgs,
     },
     /// Show whether a user or key may call a tool, and which rule decides.
     Explain {
@@ -155,17 +156,6 @@ pub enum DefaultAccess {
     Open,
     /// No user, not even an administrator.
     Closed,
-}
-
-/// Options of commands that can open a server to every user.
-#[derive(Debug, Clone, Copy, Args)]
-pub struct OpeningArgs {
-    /// Show who would gain and lose access, and change nothing.
-    #[arg(long)]
-    dry_run: bool,
-    /// Do not ask before a server becomes open to every user.
-    #[arg(long, short)]
-    yes: bool,
 }
 
 #[derive(Debug, Args)]
@@ -228,9 +218,8 @@ pub struct RuleArgs {
     /// Note on the rule. If a deny rule refuses a call, the caller sees the note.
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
     note: String,
-    /// Show who would gain and lose access, and change nothing.
-    #[arg(long)]
-    dry_run: bool,
+    #[command(flatten)]
+    change: ChangeArgs,
 }
 
 fn end(text: &str) -> Result<Timestamp, String> {
@@ -263,10 +252,10 @@ pub async fn run(
         AccessCommand::Only {
             callers,
             servers,
-            dry_run,
+            change,
         } => {
             let rule = NewAccessRule::only(callers.resolve(client).await?, servers);
-            store(client, &rule, dry_run, output).await?;
+            store(client, &rule, change, output).await?;
         }
         AccessCommand::Who { server } => {
             let callers = client.get(&["access", "callers"], &[("server", server)]).await?;
@@ -288,27 +277,27 @@ pub async fn run(
             let rules = client.get(&["access", "rules"], &[limit]).await?;
             let default = impact::read_default(client).await;
             output.show(rules, |page: Page<AccessRule>| describe(page.items))?;
+            note_missing_names(client, "rules", output).await;
             output.note(&describe_default(default));
         }
-        AccessCommand::Remove { id, opening } => remove(client, id, opening, output).await?,
+        AccessCommand::Remove { id, change } => remove(client, id, change, output).await?,
         AccessCommand::Default { access: None, .. } => {
             output.show(client.get(&["access", "default"], &[]).await?, describe_default)?;
         }
         AccessCommand::Default {
             access: Some(access),
-            opening,
+            change,
         } => {
             let new = NewAccessDefault {
                 closed: access != DefaultAccess::Open,
                 admins: access == DefaultAccess::Admins,
             };
-            let preview =
-                ChangePreview::of(client, &AccessChange::Default(new), opening.dry_run, output).await?;
-            if !opening.dry_run {
-                preview.confirm("Open these servers?", opening.yes)?;
+            if ChangePreview::of(client, &AccessChange::Default(new), change, output)
+                .await?
+                .is_confirmed()?
+            {
                 output.show(client.put(&["access", "default"], &new).await?, describe_default)?;
             }
-            preview.show(output)?;
         }
         AccessCommand::Explain {
             name,
@@ -332,7 +321,7 @@ pub async fn run(
     Ok(ExitCode::SUCCESS)
 }
 
-async fn remove(client: &Client, id: String, opening: OpeningArgs, output: Output) -> Result<(), CliError> {
+async fn remove(client: &Client, id: String, change: ChangeArgs, output: Output) -> Result<(), CliError> {
     let query = [("search", format!("\"name\":{}", Value::from(id.as_str())))];
     let named = client.get(&["access", "rules"], &query).await?;
     let id = named["items"][0]["id"].as_str().map_or(id, str::to_owned);
@@ -343,13 +332,14 @@ async fn remove(client: &Client, id: String, opening: OpeningArgs, output: Outpu
             detail,
         ))));
     };
-    let preview = ChangePreview::of(client, &AccessChange::Remove(rule), opening.dry_run, output).await?;
-    if !opening.dry_run {
-        preview.confirm("Remove the last allow rule?", opening.yes)?;
+    if ChangePreview::of(client, &AccessChange::Remove(rule), change, output)
+        .await?
+        .is_confirmed()?
+    {
         let answer = client.delete(&["access", "rules", &id]).await?;
         output.show(answer, |_: Value| format!("removed access rule {id}"))?;
     }
-    preview.show(output)
+    Ok(())
 }
 
 /// The server and the tool of `explain`, where `virtual/NAME` is one server.
@@ -394,7 +384,7 @@ async fn add(
     };
     unknown_names::warn_of_access(client, names, output).await;
     // The node itself warns of them once the rule is stored.
-    if args.dry_run && !rule.after.is_empty() {
+    if args.change.dry_run && !rule.after.is_empty() {
         let names = ReferencedNames {
             servers: rule.after.clone(),
             tools: Vec::new(),
@@ -402,33 +392,44 @@ async fn add(
         unknown_names::warn_of_access(client, names, output).await;
     }
     tool_details::warn_of_condition(client, readers, &rule, output).await;
-    store(client, &rule, args.dry_run, output).await
+    store(client, &rule, args.change, output).await
 }
 
 /// Adds a rule, and prints what that does.
 async fn store(
     client: &Client,
     rule: &NewAccessRule,
-    is_dry_run: bool,
+    change: ChangeArgs,
     output: Output,
 ) -> Result<(), CliError> {
-    let preview = ChangePreview::of(client, &AccessChange::Add(rule.clone()), is_dry_run, output).await?;
-    if !is_dry_run {
-        let added = client.post(&["access", "rules"], rule).await?;
-        let done = if !preview.has_existing_rule() {
-            "added"
-        } else if rule.name.is_some() || rule.except_servers.is_some() {
-            "replaced"
-        } else {
-            "kept the existing"
+    let preview = ChangePreview::of(client, &AccessChange::Add(rule.clone()), change, output).await?;
+    if preview.is_confirmed()? {
+        let write = client.change(Method::POST, &["access", "rules"]);
+        let written = match preview.existing_rule() {
+            Some(id) => {
+                write
+                    .merge(
+                        &["access", "rules", &id.to_string()],
+                        async |_: Option<&AccessRule>| Ok(rule),
+                    )
+                    .await?
+            }
+            None => write.send(rule).await?.map(|added| (None, added)),
         };
-        output.show(added, |rule: AccessRule| {
-            format!("{done} access rule {}", rule.id)
+        let (before, after) = written.unwrap_or_default();
+        output.show(after, |after: AccessRule| {
+            let done = match before {
+                None => "added",
+                Some(before) if rule.name.is_some() || rule.except_servers.is_some() => {
+                    note_replaced("the rule", &before.definition, &after.definition, output);
+                    "replaced"
+                }
+                Some(_) => "kept the existing",
+            };
+            format!("{done} access rule {}", after.id)
         })?;
     }
-    let advice = preview.advice_on(rule);
-    preview.show(output)?;
-    if let Some(advice) = advice {
+    if let Some(advice) = preview.advice_on(rule) {
         output.note(&advice);
     }
     Ok(())

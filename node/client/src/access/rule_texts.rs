@@ -92,7 +92,7 @@ pub(super) fn describe(rules: Vec<AccessRule>) -> String {
             or_dash(definition.name),
             or_dash(definition.expires_at.map(Timestamp::as_jiff).map(|end| {
                 if end <= crate::system::now() {
-                    format!("{end} (ended)")
+                    format!("{end} (expired)")
                 } else {
                     end.to_string()
                 }

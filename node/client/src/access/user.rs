@@ -4,16 +4,18 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Subcommand;
+use http::Method;
 use serde_json::{Value, json};
 use troupe_protocol::{
-    access::{AccountSubject, KeyInfo, ListedUser, NewUser, Role, User, UserInvitation, UserKind, UserPatch},
+    access::{AccountSubject, ListedUser, NewUser, Role, User, UserInvitation, UserKind, UserPatch},
     api::{PAGE_ITEMS_MAX, Page},
     time::Timestamp,
 };
 
 use super::impact::{BUILTIN_SERVER_STAYS, read_default};
-use super::key::{all_keys, note_container, role};
+use super::key::{note_container, role};
 use super::personal_data;
+use crate::change::ChangeArgs;
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::{Output, Table, ago, quoted};
@@ -73,11 +75,15 @@ pub enum UserCommand {
         /// Role of the user: user, operator or admin. The user's keys cannot have a higher role.
         #[arg(value_parser = role)]
         role: Role,
+        #[command(flatten)]
+        change: ChangeArgs,
     },
     /// Deactivate a user. The user's keys, accounts and sessions stop working, and open connections are closed.
     Deactivate {
         /// Name of the user.
         name: String,
+        #[command(flatten)]
+        change: ChangeArgs,
     },
     /// Set or remove the end date of a user. From then on, the user is refused like a deactivated one.
     ///
@@ -89,6 +95,8 @@ pub enum UserCommand {
         /// 2030-01-31T18:00:00+01:00, or never.
         #[arg(value_parser = end_date)]
         date: EndDate,
+        #[command(flatten)]
+        change: ChangeArgs,
     },
     /// Restore the access of a deactivated user.
     Activate {
@@ -124,6 +132,8 @@ pub enum UserCommand {
     Remove {
         /// Name of the user.
         name: String,
+        #[command(flatten)]
+        change: ChangeArgs,
     },
     /// Erase a user for good, with chats, documents, accounts, private home folders and stored results.
     ///
@@ -200,28 +210,28 @@ pub async fn run(client: &Client, command: UserCommand, output: Output) -> Resul
             })?;
             note_container(client, &url, output);
         }
-        UserCommand::Role { name, role } => {
+        UserCommand::Role { name, role, change } => {
             let patch = UserPatch {
                 role: Some(role),
                 ..UserPatch::default()
             };
-            let changed = client.patch(&["users", &name], &patch).await?;
-            output.show(changed, |user: User| {
-                format!("user {} has the role {}", user.name, user.role)
-            })?;
+            let describe = |user: User| format!("user {} has the role {}", user.name, user.role);
+            change_user(client, &name, &patch, change, output, describe).await?;
         }
-        UserCommand::Until { name, date } => {
+        UserCommand::Until { name, date, change } => {
             let patch = UserPatch {
                 expires_at: Some(date.0),
                 ..UserPatch::default()
             };
-            let changed = client.patch(&["users", &name], &patch).await?;
-            output.show(changed, |user: User| {
-                format!("user {} is {}", user.name, describe_state(&user))
-            })?;
+            let describe = |user: User| format!("user {} is {}", user.name, describe_state(&user));
+            change_user(client, &name, &patch, change, output, describe).await?;
         }
-        UserCommand::Deactivate { name } => set_deactivated(client, &name, true, output).await?,
-        UserCommand::Activate { name } => set_deactivated(client, &name, false, output).await?,
+        UserCommand::Deactivate { name, change } => {
+            set_deactivated(client, &name, true, change, output).await?
+        }
+        UserCommand::Activate { name } => {
+            set_deactivated(client, &name, false, ChangeArgs::default(), output).await?
+        }
         UserCommand::Link { name, account } => {
             let body = json!({ "account": account });
             let linked = client.post(&["users", &name, "accounts"], &body).await?;
@@ -233,7 +243,10 @@ pub async fn run(client: &Client, command: UserCommand, output: Output) -> Resul
                 format!("unlinked {account} from {}", user.name)
             })?;
         }
-        UserCommand::Remove { name } => remove(client, &name, output).await?,
+        UserCommand::Remove { name, change } => {
+            let done = format!("removed user {name}");
+            client.remove(&["users", &name], change, output, &done).await?;
+        }
         UserCommand::Erase { name, yes } => return personal_data::erase(client, &name, yes, output).await,
         UserCommand::Download { file } => personal_data::download(client, &file, output).await?,
     }
@@ -279,27 +292,23 @@ async fn add(client: &Client, new: &NewUser, output: Output) -> Result<(), CliEr
     Ok(())
 }
 
-async fn remove(client: &Client, name: &str, output: Output) -> Result<(), CliError> {
-    let keys = keys_to_check(client, output).await;
-    let answer = client.delete(&["users", name]).await?;
-    output.show(answer, |_: Value| describe_removed(name, &keys))?;
-    Ok(())
-}
-
-/// Empty if the keys cannot be read, because that must not prevent a withdrawal.
-async fn keys_to_check(client: &Client, output: Output) -> Vec<KeyInfo> {
-    all_keys(client).await.unwrap_or_else(|error| {
-        output.note(&format!("cannot list the keys that go with this user ({error})"));
-        Vec::new()
-    })
-}
-
-fn describe_removed(name: &str, keys: &[KeyInfo]) -> String {
-    let own = keys.iter().filter(|key| key.user.as_deref() == Some(name));
-    let own: Vec<&str> = own.map(|key| key.name.as_str()).collect();
-    match own.as_slice() {
-        [] => format!("removed user {name}"),
-        own => format!("removed user {name} and its keys: {}", own.join(", ")),
+async fn change_user(
+    client: &Client,
+    name: &str,
+    patch: &UserPatch,
+    args: ChangeArgs,
+    output: Output,
+    describe: fn(User) -> String,
+) -> Result<(), CliError> {
+    let path = ["users", name];
+    match client
+        .change(Method::PATCH, &path)
+        .previewed(args, output)
+        .send(patch)
+        .await?
+    {
+        Some(changed) => output.show(changed, describe),
+        None => Ok(()),
     }
 }
 
@@ -315,18 +324,19 @@ async fn set_deactivated(
     client: &Client,
     name: &str,
     is_deactivated: bool,
+    args: ChangeArgs,
     output: Output,
 ) -> Result<(), CliError> {
     let patch = UserPatch {
         is_deactivated: Some(is_deactivated),
         ..UserPatch::default()
     };
-    let changed = client.patch(&["users", name], &patch).await?;
-    output.show(changed, |user: User| match user.expires_at {
+    change_user(client, name, &patch, args, output, |user| match user.expires_at {
         _ if user.is_deactivated => format!("deactivated user {}", user.name),
         Some(end) => format!("activated user {} until {}", user.name, end.as_jiff()),
         None => format!("activated user {}", user.name),
     })
+    .await
 }
 
 fn has_expired(user: &User) -> bool {

@@ -18,6 +18,7 @@ use troupe_protocol::{
     },
 };
 
+use crate::change::{ChangeArgs, note_replaced};
 use crate::client::Client;
 use crate::error::CliError;
 use crate::header_option::header_value;
@@ -66,9 +67,11 @@ pub enum LanguageModelCommand {
     Remove {
         /// Name of the model, as in `troupe llm list`.
         name: String,
+        #[command(flatten)]
+        change: ChangeArgs,
     },
     /// Disconnect all language models and delete their API keys. The phrasebook then answers questions.
-    Disconnect,
+    Disconnect(ChangeArgs),
 }
 
 #[derive(Debug, Args)]
@@ -166,6 +169,7 @@ pub async fn run(
     match command {
         LanguageModelCommand::Connect(args) | LanguageModelCommand::Add(args) => {
             let wanted = wanted(client, args).await?;
+            let before = client.get(&["language-model"], &[]).await?;
             output.note("testing the language model with a tool call …");
             let answer = if is_added {
                 client.post(&["language-models"], &wanted).await?
@@ -173,6 +177,7 @@ pub async fn run(
                 client.put(&["language-model"], &wanted).await?
             };
             let connected = loaded(client, answer, output).await?;
+            note_replaced_models(&before, &connected, output);
             output.note("the test has passed; the model is connected:");
             show(connected)?;
         }
@@ -195,18 +200,30 @@ pub async fn run(
             let found = client.get(&["language-model", "local"], &[]).await?;
             output.show(found, |found: Vec<LocalModelServer>| describe_found(&found))?;
         }
-        LanguageModelCommand::Remove { name } => {
-            let answer = client.delete(&["language-models", &name]).await?;
-            output.show(answer, |_: Value| format!("removed {name}"))?;
+        LanguageModelCommand::Remove { name, change } => {
+            let done = format!("removed {name}");
+            client
+                .remove(&["language-models", &name], change, output, &done)
+                .await?;
         }
-        LanguageModelCommand::Disconnect => {
-            let answer = client.delete(&["language-model"]).await?;
-            output.show(answer, |_: Value| {
-                "disconnected; the phrasebook answers questions".to_owned()
-            })?;
+        LanguageModelCommand::Disconnect(change) => {
+            let done = "disconnected; the phrasebook answers questions";
+            client.remove(&["language-model"], change, output, done).await?;
         }
     }
     Ok(ExitCode::SUCCESS)
+}
+
+fn note_replaced_models(before: &Value, after: &Value, output: Output) {
+    let fields = |model: &Value| serde_json::json!({ "url": model["url"], "model": model["model"] });
+    for former in before["models"].as_array().into_iter().flatten() {
+        let name = former["name"].as_str().unwrap_or_default();
+        let mut models = after["models"].as_array().into_iter().flatten();
+        match models.find(|model| model["name"] == name) {
+            Some(model) => note_replaced(name, &fields(former), &fields(model), output),
+            None => output.note(&format!("this replaces the model {name}")),
+        }
+    }
 }
 
 /// Waits for a model that takes longer to load than the node may take to respond.

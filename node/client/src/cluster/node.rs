@@ -162,6 +162,16 @@ pub async fn run(client: &Client, command: NodeCommand, output: Output) -> Resul
             if let Some(warning) = servers_warning(&member) {
                 output.note(&warning);
             }
+            let path = ["cluster", "members", node.as_str()];
+            let args = crate::change::ChangeArgs {
+                dry_run: false,
+                yes: true,
+            };
+            client
+                .change(http::Method::DELETE, &path)
+                .previewed(args, output)
+                .is_confirmed(&Value::Null)
+                .await?;
             if !yes && has_terminal() {
                 ask_yes(&format!(
                     "Remove {} permanently? It can rejoin only with an empty data folder.",

@@ -105,8 +105,11 @@ async fn connect(client: &Client, args: ConnectArgs, output: Output) -> Result<E
         let is_accepted = connected["problem"].is_null();
         output.show(connected, |account: ServerAccount| match account.problem {
             None => format!("connected the account at {server}"),
+            Some(problem) if account.is_connected && account.is_rejected => problem,
             Some(problem) if account.is_connected => {
-                format!("the values are stored, but the test of the account failed: {problem}")
+                format!(
+                    "the values are stored as untested, because the test of the account failed: {problem}"
+                )
             }
             Some(problem) => format!("the account at {server} is not connected: {problem}"),
         })?;
@@ -184,9 +187,10 @@ fn describe_list(accounts: Vec<ServerAccount>) -> String {
     for account in accounts {
         let state = match (account.is_connected, account.is_automatic) {
             (true, _) if account.problem.is_some() => "credentials rejected",
+            (true, _) if account.is_untested => "connected, untested",
             (true, _) => "connected",
             (false, true) => "connects at the first call",
-            (false, false) => "not connected",
+            (false, false) => account.problem.as_deref().unwrap_or("not connected"),
         };
         let end = match account.ends_at {
             Some(ends_at) => format!(" until {:.0} (cannot be renewed)", ends_at.as_jiff()),

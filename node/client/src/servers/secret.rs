@@ -9,15 +9,15 @@ use std::{
 
 use clap::Subcommand;
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::json;
 use troupe_protocol::{
     access::{SecretInfo, SecretSourceInfo, SecretSourceKind, SecretsKeyRotation},
-    api::{PAGE_ITEMS_MAX, Page},
     error::Code,
     server::ServerName,
     text::decode_unicode,
 };
 
+use crate::change::ChangeArgs;
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::{Output, Table, ago, counted, or_dash};
@@ -35,13 +35,15 @@ pub enum SecretCommand {
         /// Name of the secret, such as github-token.
         name: String,
     },
-    /// List secrets (without values), the servers that use them, and external secret sources.
+    /// List secrets (without values), what uses them, and external secret sources.
     #[command(alias = "ls")]
     List,
     /// Remove a secret. Servers that use the secret fail at their next start.
     Remove {
         /// Name of the secret.
         name: String,
+        #[command(flatten)]
+        change: ChangeArgs,
     },
     /// Encrypt all secrets with a new key, which removed nodes do not have.
     ///
@@ -72,15 +74,12 @@ pub async fn run(client: &Client, command: SecretCommand, output: Output) -> Res
             }
             output.show(secrets, SecretList::describe)?;
         }
-        SecretCommand::Remove { name } => {
-            let servers = servers_with(client, &name).await;
-            let answer = client.delete(&["secrets", &name]).await.map_err(|error| {
-                error.with_detail(
-                    Code::SecretNotFound,
-                    format!("secret {name:?} does not exist; see `troupe secret list`"),
-                )
-            })?;
-            output.show(answer, |_: Value| describe_removed(&name, &servers))?;
+        SecretCommand::Remove { name, change } => {
+            let removed = client
+                .remove(&["secrets", &name], change, output, &format!("removed {name}"))
+                .await;
+            let detail = format!("secret {name:?} does not exist; see `troupe secret list`");
+            removed.map_err(|error| error.with_detail(Code::SecretNotFound, detail))?;
         }
         SecretCommand::RotateKey => {
             let answer = client
@@ -135,29 +134,6 @@ fn describe_set(secret: &SecretInfo) -> String {
     let servers: Vec<&str> = secret.restarted.iter().map(ServerName::as_str).collect();
     format!(
         "{set}\nservers that restart with the new value: {}",
-        servers.join(", ")
-    )
-}
-
-/// The servers that refer to a secret. The secret is removed even if they are not known.
-async fn servers_with(client: &Client, name: &str) -> Vec<String> {
-    let query = [("search", name.to_owned()), ("limit", PAGE_ITEMS_MAX.to_string())];
-    let found = client.get(&["secrets"], &query).await.ok();
-    let page: Option<Page<SecretInfo>> = found.and_then(|found| serde_json::from_value(found).ok());
-    let mut secrets = page.into_iter().flat_map(|page| page.items);
-    let secret = secrets.find(|secret| secret.name.as_str() == name);
-    let used_by = secret.into_iter().flat_map(|secret| secret.used_by);
-    used_by
-        .filter_map(|user| user.strip_prefix("server/").map(str::to_owned))
-        .collect()
-}
-
-fn describe_removed(name: &str, servers: &[String]) -> String {
-    if servers.is_empty() {
-        return format!("removed {name}");
-    }
-    format!(
-        "removed {name}\nthese servers still use {name} and will fail at their next start: {}",
         servers.join(", ")
     )
 }
@@ -269,12 +245,5 @@ mod tests {
         assert!(shown.contains("server/github"), "{shown}");
         let list: SecretList = serde_json::from_value(json!({ "items": [], "sources": [] })).unwrap();
         assert!(list.describe().starts_with("no secrets"));
-    }
-
-    #[test]
-    fn a_removal_names_the_servers_that_refer_to_the_secret() {
-        let servers = ["github", "jira"].map(str::to_owned);
-        assert_eq!(describe_removed("token", &[]), "removed token");
-        assert!(describe_removed("token", &servers).ends_with("at their next start: github, jira"));
     }
 }

@@ -15,6 +15,7 @@ mod memory;
 mod openapi_document;
 mod placement;
 pub(super) mod process;
+mod revert;
 mod set;
 pub(super) mod start;
 mod words;
@@ -22,6 +23,7 @@ mod words;
 use std::{collections::BTreeMap, fmt::Write, io::Read, process::ExitCode, time::Duration};
 
 use clap::{Args, Subcommand};
+use http::Method;
 use serde_json::{Value, json};
 use troupe_protocol::{
     health::{HealthReport, HealthStatus, TestReport},
@@ -31,6 +33,7 @@ use troupe_protocol::{
 };
 
 use super::held_tools;
+use crate::change::ChangeArgs;
 use crate::client::Client;
 use crate::duration::milliseconds;
 use crate::error::CliError;
@@ -69,6 +72,12 @@ pub enum ServerCommand {
     /// The command fails if it stops a working server. After a new command or URL, the server then gets the former one back,
     /// with its variables or headers. Any other change stays.
     Set(Box<set::SetArgs>),
+    /// Go back to the last command or URL with which a server worked, with its variables, headers and sandbox.
+    ///
+    /// The command shows what changes. A value that was deleted must be entered again: at a terminal, the command asks for it. After
+    /// a change of a sandboxed package, the server also gets its former libraries and files, as with `troupe catalog upgrade --undo
+    /// --restore-files`.
+    Revert(revert::RevertArgs),
     /// Rename a server.
     ///
     /// It keeps its secrets, personal accounts and files, and rules, limits and keys get the new name. Clients must use the new
@@ -102,6 +111,8 @@ pub enum ServerCommand {
     Remove {
         /// Name of the server.
         name: String,
+        #[command(flatten)]
+        change: ChangeArgs,
     },
     /// Enable a server, and wait until it is online. The command fails if the server does not start.
     Enable {
@@ -114,6 +125,8 @@ pub enum ServerCommand {
     Disable {
         /// Name of the server.
         name: String,
+        #[command(flatten)]
+        change: ChangeArgs,
     },
     /// Log in to a server that uses OAuth. Troupe uses this account for all callers.
     ///
@@ -348,6 +361,7 @@ pub async fn run(
             Ok(ExitCode::SUCCESS)
         }
         ServerCommand::Set(args) => set::run(client, readers, *args, output).await,
+        ServerCommand::Revert(args) => revert::run(client, args, output).await,
         ServerCommand::Rename { name, new_name } => {
             super::setup::rename_server(client, &name, &new_name, output).await
         }
@@ -355,12 +369,12 @@ pub async fn run(
         ServerCommand::Move(args) => placement::move_server(client, args, output).await,
         ServerCommand::RevertFiles(args) => placement::revert_files(client, args, output).await,
         ServerCommand::Log(args) => log::run(client, "servers", args, output).await,
-        ServerCommand::Remove { name } => {
+        ServerCommand::Remove { name, change } => {
             let detail = client.get(&["servers", &name], &[]).await.ok();
             let detail: Option<ServerDetail> = detail.and_then(|detail| serde_json::from_value(detail).ok());
-            let answer = client.delete(&["servers", &name]).await?;
-            output.show(answer, |_: Value| describe_removed(&name, detail.as_ref()))?;
-            if detail.is_some_and(|detail| detail.operation.sandbox.is_some()) {
+            let done = describe_removed(&name, detail.as_ref());
+            client.remove(&["servers", &name], change, output, &done).await?;
+            if !change.dry_run && detail.is_some_and(|detail| detail.operation.sandbox.is_some()) {
                 output.note("its home folders stay for seven days in servers/ in the data folder");
             }
             Ok(ExitCode::SUCCESS)
@@ -375,10 +389,12 @@ pub async fn run(
             }
             ended
         }
-        ServerCommand::Disable { name } => {
-            let change = json!({ "enabled": false });
-            let detail = client.patch(&["servers", &name], &change).await?;
-            output.show(detail, |_: Value| format!("disabled {name}"))?;
+        ServerCommand::Disable { name, change } => {
+            let path = ["servers", name.as_str()];
+            let patch = client.change(Method::PATCH, &path).previewed(change, output);
+            if let Some(detail) = patch.send(&json!({ "enabled": false })).await? {
+                output.show(detail, |_: Value| format!("disabled {name}"))?;
+            }
             Ok(ExitCode::SUCCESS)
         }
         ServerCommand::Login(args) => login::run(client, args, output).await,

@@ -3,7 +3,7 @@
 use std::{fmt::Write, path::PathBuf, process::ExitCode};
 
 use clap::Subcommand;
-use serde_json::Value;
+use http::Method;
 use troupe_protocol::{
     api::Page,
     server::ServerName,
@@ -11,6 +11,7 @@ use troupe_protocol::{
     virtual_server::{VirtualDefinition, VirtualDetail, VirtualItem, VirtualSummary, WHOLE},
 };
 
+use crate::change::{ChangeArgs, note_missing_names, note_replaced};
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::{Output, Table, ago, or_dash, shortened};
@@ -59,6 +60,8 @@ pub enum VirtualCommand {
         /// Server to include with all its tools, resources and prompts; can be repeated.
         #[arg(long, value_name = "NAME")]
         server: Vec<ServerName>,
+        #[command(flatten)]
+        change: ChangeArgs,
     },
     /// List the virtual servers.
     #[command(alias = "ls")]
@@ -72,12 +75,19 @@ pub enum VirtualCommand {
     Remove {
         /// Name of the virtual server.
         name: String,
+        #[command(flatten)]
+        change: ChangeArgs,
     },
 }
 
 pub async fn run(client: &Client, command: VirtualCommand, output: Output) -> Result<ExitCode, CliError> {
     match command {
-        VirtualCommand::Add { name, file, server } => {
+        VirtualCommand::Add {
+            name,
+            file,
+            server,
+            change,
+        } => {
             let mut definition = match file {
                 Some(file) => definition::read(&file, &super::server::read_input(&file)?)?,
                 None => VirtualDefinition::default(),
@@ -93,51 +103,72 @@ pub async fn run(client: &Client, command: VirtualCommand, output: Output) -> Re
                         .into(),
                 )
             })?;
-            let before = client.get(&["virtual", &name], &[]).await.ok();
-            let before: Option<VirtualDetail> = before.and_then(|before| serde_json::from_value(before).ok());
-            let kept = client.put(&["virtual", &name], &definition).await?;
-            let is_kept = |old: &VirtualItem| {
-                definition.items.iter().any(|item| {
-                    item.exposed_name() == old.exposed_name()
-                        && (!old.is_whole() || item.server == old.server)
-                })
-            };
-            let before = before.iter().flat_map(|before| &before.definition.items);
-            let describe = |item: &VirtualItem| {
-                if item.is_whole() {
-                    format!("all of {}", item.server)
-                } else {
-                    item.exposed_name().to_owned()
-                }
-            };
-            let gone: Vec<String> = before.filter(|item| !is_kept(item)).map(describe).collect();
-            if !gone.is_empty() {
-                output.note(&format!(
-                    "the file replaces the definition of {name}, which no longer offers: {}",
-                    gone.join(", ")
-                ));
-            }
-            output.show(kept, |detail: VirtualDetail| {
-                format!(
-                    "{name}: clients connect to {}\n{}",
-                    detail.summary.path,
-                    describe_warnings(&detail)
-                )
-            })?;
+            put(client, &name, &definition, change, output).await?;
         }
         VirtualCommand::List => {
             let servers = client.get(&["virtual"], &[("limit", "500".to_owned())]).await?;
             output.show(servers, |page: Page<VirtualSummary>| describe_list(page.items))?;
+            note_missing_names(client, "virtual_servers", output).await;
         }
         VirtualCommand::Show { name } => {
             output.show(client.get(&["virtual", &name], &[]).await?, describe_detail)?;
         }
-        VirtualCommand::Remove { name } => {
-            let answer = client.delete(&["virtual", &name]).await?;
-            output.show(answer, |_: Value| format!("removed {name}"))?;
+        VirtualCommand::Remove { name, change } => {
+            let done = format!("removed {name}");
+            client.remove(&["virtual", &name], change, output, &done).await?;
         }
     }
     Ok(ExitCode::SUCCESS)
+}
+
+async fn put(
+    client: &Client,
+    name: &str,
+    definition: &VirtualDefinition,
+    args: ChangeArgs,
+    output: Output,
+) -> Result<(), CliError> {
+    let path = ["virtual", name];
+    let put = client.change(Method::PUT, &path).previewed(args, output);
+    let Some((before, kept)) = put
+        .merge(&path, async |_: Option<&VirtualDetail>| Ok(definition))
+        .await?
+    else {
+        return Ok(());
+    };
+    output.show(kept, |detail: VirtualDetail| {
+        if let Some(before) = before {
+            note_replaced(
+                name,
+                &by_items(&before.definition),
+                &by_items(&detail.definition),
+                output,
+            );
+        }
+        format!(
+            "{name}: clients connect to {}\n{}",
+            detail.summary.path,
+            describe_warnings(&detail)
+        )
+    })
+}
+
+/// A definition with each item as a field of its own, so that a difference names the item.
+fn by_items(definition: &VirtualDefinition) -> serde_json::Value {
+    let mut fields = serde_json::json!(definition);
+    let field_of = |item: &VirtualItem| {
+        if item.is_whole() {
+            format!("all of {}", item.server)
+        } else {
+            item.exposed_name().to_owned()
+        }
+    };
+    let items = definition
+        .items
+        .iter()
+        .map(|item| (field_of(item), serde_json::json!(item)));
+    fields["items"] = items.collect::<serde_json::Map<_, _>>().into();
+    fields
 }
 
 fn describe_list(servers: Vec<VirtualSummary>) -> String {

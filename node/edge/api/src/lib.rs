@@ -5,6 +5,7 @@
 //!   registry API
 //! - `oauth`: the authorization server for MCP clients
 //! - [`status`]: the status and the warnings of the node; `capacity`, `disk`: what it has left; [`metrics`], `probes`: monitoring
+//! - `conditional`: the `ETag` of each named object, and `If-Match`
 //! - `everywhere`: merged responses of all nodes
 //! - `viewer`: what a caller may see of events, logs, lists and names; `delegation`: what owners may change; `owners`: users of
 //!   documents
@@ -16,6 +17,7 @@
 
 mod assets;
 mod capacity;
+mod conditional;
 mod delegation;
 mod disk;
 mod errors_page;
@@ -58,6 +60,7 @@ pub fn routes(state: ApiState) -> Router {
         .merge(rest::routes())
         .merge(official::routes())
         .merge(oauth::routes(&state))
+        .route_layer(middleware::from_fn_with_state(state.clone(), conditional::apply))
         .route_layer(middleware::from_fn_with_state(state.clone(), everywhere::direct))
         .route_layer(middleware::from_fn_with_state(state.clone(), limit_time))
         // Outside the timeout, which must not turn a change that was made into an error.

@@ -16,7 +16,7 @@ use crate::EdgeState;
 use crate::rules::{RouteAccess, access_of};
 
 /// Routes whose `POST` waits for no other node.
-const POSTS_WITHOUT_WAIT: [&str; 21] = [
+const POSTS_WITHOUT_WAIT: [&str; 22] = [
     // calls and turns
     "/api/v1/servers/{name}/tools/{tool}/call",
     "/api/v1/servers/{name}/resources/read",
@@ -33,6 +33,7 @@ const POSTS_WITHOUT_WAIT: [&str; 21] = [
     "/api/v1/catalog-upgrades",
     "/api/v1/consent/check",
     "/api/v1/doctor",
+    "/api/v1/previews",
     "/api/v1/servers/test",
     "/scim/v2/.search",
     "/scim/v2/{resources}/.search",

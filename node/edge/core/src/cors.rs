@@ -10,7 +10,7 @@ use super::{origin::OriginPolicy, rules::RouteAccess};
 
 /// Answer headers that a page may read besides the basic ones.
 const EXPOSED: HeaderValue = HeaderValue::from_static(
-    "Mcp-Session-Id, WWW-Authenticate, Retry-After, X-Correlation-Id, Troupe-Unconfirmed-Nodes, Troupe-Warning",
+    "ETag, Mcp-Session-Id, WWW-Authenticate, Retry-After, X-Correlation-Id, Troupe-Unconfirmed-Nodes, Troupe-Warning",
 );
 const METHODS: HeaderValue = HeaderValue::from_static("GET, POST, PUT, PATCH, DELETE, OPTIONS");
 const REGISTRY_METHODS: HeaderValue = HeaderValue::from_static("GET, OPTIONS");

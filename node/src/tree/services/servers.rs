@@ -152,7 +152,7 @@ fn secrets_in_use(
         let of_models = troupe_provider_registry::secrets_in_use(&store);
         of_servers
             .chain(of_guards)
-            .chain(catalogs.secrets())
+            .chain(catalogs.secrets().into_iter().map(|(_, secret)| secret))
             .chain(of_models)
             .collect()
     })

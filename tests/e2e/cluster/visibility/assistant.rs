@@ -76,6 +76,12 @@ async fn change_documents(client: &mut Client) {
         "source": "laptop:/contracts", "exclude": [], "has_default_excludes": true, "is_watching": false,
         "is_unfinished": false, "failed": 0, "unreadable": 0, "failures": [], "awaits_confirmation": false,
     });
+    client
+        .post("/api/v1/collections", json!({ "name": "contracts" }))
+        .await;
+    client
+        .expect(get("/api/v1/collections/contracts").has("contracts"))
+        .await;
     client.put("/api/v1/collections/contracts/sync", report).await;
     client
         .expect_all(&[

@@ -50,6 +50,13 @@ impl AccessActor {
             let user = by.user.and_then(|id| self.state.directory().user(id));
             new.user = user.map(|user| user.name.clone());
         }
+        // Rules and limits name keys, so names are unique. A user cannot know which ones the others have taken.
+        if !by.may(Role::Admin)
+            && let Some(user) = &new.user
+            && self.state.is_name_of_foreign_key(&new.name, user)
+        {
+            new.name = format!("{} ({user})", new.name);
+        }
         let mut key = self.state.new_key(&new, &by.name, token, clock::now())?;
         if new.for_caller && key.user.is_none() {
             key.acts_for = Some(by.acts_for.unwrap_or(self.state.key_of(by)?));

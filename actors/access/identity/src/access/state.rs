@@ -233,6 +233,12 @@ impl AccessState {
         self.login_codes.remove(&hash);
     }
 
+    pub(super) fn is_name_of_foreign_key(&self, name: &str, user: &str) -> bool {
+        let is_own = |id| self.directory.user(id).is_some_and(|owner| owner.name == user);
+        let mut keys = self.keys.values();
+        keys.any(|key| key.name == name && !key.user.is_some_and(is_own))
+    }
+
     /// The record of a new key.
     pub(super) fn new_key(
         &self,

@@ -146,7 +146,14 @@ impl ApprovalsHandle {
         let decided = self.decide_unaudited(id, decision, by).await;
         let event = NewAuditEvent::new(by.principal, action(decision), id);
         self.context.audit.record(match &decided {
-            Ok(approval) => event.detail(describe(approval)),
+            Ok(approval) => {
+                let reason = decision
+                    .reason
+                    .as_ref()
+                    .map(|reason| format!("; reason: {reason}"));
+                let detail = describe(approval) + &reason.unwrap_or_default();
+                event.affecting(approval.user.as_deref()).detail(detail)
+            }
             Err(error @ (ApprovalError::NotApprover | ApprovalError::NotInPerson)) => event.refused(error),
             Err(error) => event.failed(error),
         });

@@ -376,7 +376,11 @@ impl ApprovalsHandle {
         {
             Ok(decided) => {
                 let event = NewAuditEvent::new(caller, action(&decision), id);
-                self.context.audit.record(event.detail(describe(&decided)));
+                self.context.audit.record(
+                    event
+                        .affecting(decided.user.as_deref())
+                        .detail(describe(&decided)),
+                );
             }
             Err(error @ (ApprovalError::Store(_) | ApprovalError::Write(_))) => return Err(error),
             // An approver has decided meanwhile, or the rules have changed.
@@ -398,7 +402,9 @@ impl ApprovalsHandle {
             .await;
         let event = NewAuditEvent::new(asked_by, action(decision), approval.id);
         let call = describe(decided.as_ref().unwrap_or(approval));
-        let event = event.detail(format!("{call}; decided by {by}"));
+        let event = event
+            .affecting(approval.user.as_deref())
+            .detail(format!("{call}; decided by {by}"));
         self.context.audit.record(match decided {
             Ok(_) => event,
             Err(error) => event.failed(error),

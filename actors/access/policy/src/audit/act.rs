@@ -7,12 +7,54 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use troupe_protocol::access::Principal;
+use troupe_protocol::error::Code;
 use troupe_runtime::acting;
+use troupe_store::WriteError;
+use troupe_store::replicated::{Precondition, Replacement};
 
 use super::NewAuditEvent;
 
 /// How long work may continue after its request. Later writes of a task that the request has started are the node's.
 const AFTERWARDS_MAX: Duration = Duration::from_secs(600);
+
+/// What the caller of a request has seen. They apply to the first write that replaces one of their records.
+pub struct RequestPreconditions(Mutex<Vec<Precondition>>);
+
+impl RequestPreconditions {
+    /// Has the actions of the current request obey these.
+    pub fn impose(preconditions: Vec<Precondition>) {
+        acting::set(Arc::new(Self(Mutex::new(preconditions))));
+    }
+
+    fn current() -> Option<Arc<Self>> {
+        let acting = acting::current()?;
+        let of_action = acting.clone().downcast::<AuditedAction>();
+        of_action.map_or_else(|| acting.downcast(), |action| action.preconditions.clone())
+    }
+
+    /// Returns whether any of them is about this write.
+    pub(super) fn check(&self, replacements: &[Replacement]) -> Result<bool, WriteError> {
+        let mut is_concerned = false;
+        for precondition in self.0.lock().iter() {
+            for holds in replacements.iter().filter_map(|one| precondition.holds_for(one)) {
+                if !holds {
+                    return Err(WriteError::Log {
+                        code: Code::PreconditionFailed,
+                        detail:
+                            "the request would replace what another request has saved; nothing was changed"
+                                .to_owned(),
+                    });
+                }
+                is_concerned = true;
+            }
+        }
+        Ok(is_concerned)
+    }
+
+    pub(super) fn lift(&self) {
+        self.0.lock().clear();
+    }
+}
 
 /// An action of a principal, while it runs.
 pub struct AuditedAction {
@@ -20,6 +62,7 @@ pub struct AuditedAction {
     /// The nouns of the actions that the chain has of this act.
     chained: Mutex<BTreeSet<String>>,
     ended_at: OnceLock<Instant>,
+    pub(super) preconditions: Option<Arc<RequestPreconditions>>,
 }
 
 impl AuditedAction {
@@ -29,6 +72,7 @@ impl AuditedAction {
             request,
             chained: Mutex::default(),
             ended_at: OnceLock::new(),
+            preconditions: RequestPreconditions::current(),
         });
         acting::set(Arc::clone(&act));
         act

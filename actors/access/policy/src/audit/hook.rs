@@ -1,4 +1,6 @@
-//! Adds the entries of a change to the write that makes the change.
+//! Adds the entries of a change to the write that makes the change, if the preconditions of its request hold.
+
+use std::sync::Arc;
 
 use troupe_protocol::access::{Principal, Role};
 use troupe_protocol::error::Code;
@@ -35,6 +37,29 @@ impl WriteHook for AuditHandle {
 
     fn prepare(&self, replacements: &[Replacement]) -> Result<HookAddition, WriteError> {
         let act = AuditedAction::current();
+        let preconditions = act.as_ref().and_then(|act| act.preconditions.clone());
+        let mut addition = self.entries_for(act, replacements)?;
+        if let Some(preconditions) = preconditions
+            && preconditions.check(replacements)?
+        {
+            let written = addition.written.take();
+            addition.written = Some(Box::new(move || {
+                preconditions.lift();
+                if let Some(written) = written {
+                    written();
+                }
+            }));
+        }
+        Ok(addition)
+    }
+}
+
+impl AuditHandle {
+    fn entries_for(
+        &self,
+        act: Option<Arc<AuditedAction>>,
+        replacements: &[Replacement],
+    ) -> Result<HookAddition, WriteError> {
         let mut request = match &act {
             Some(act) => act.request.clone(),
             None => NewAuditEvent::new(&Principal::node(), "", ""),

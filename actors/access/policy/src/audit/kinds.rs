@@ -198,10 +198,7 @@ fn entry_of(
         _ if prefix == ACCOUNT_KEYS => owner_of_account(name),
         _ => None,
     };
-    // A restore must not bring the key back, and an erasure must find the chats of a restricted key.
-    if action == "key.revoke" {
-        changes.push(("id".to_owned(), Some(Value::from(name).to_string()), None));
-    }
+    changes.extend(id_in(action, name));
     let subject = subject_of(action, name, record);
     let person = person.map(|id| {
         let name = match tree {
@@ -218,6 +215,17 @@ fn entry_of(
         changes,
         proof: None,
     })
+}
+
+/// The ID of an object whose subject does not have it.
+fn id_in(action: &str, key: &str) -> Option<(String, Option<String>, Option<String>)> {
+    let id = Some(Value::from(key).to_string());
+    match action {
+        // A restore must not bring the key back, and an erasure must find the chats of a restricted key.
+        "key.revoke" | "access.remove" => Some(("id".to_owned(), id, None)),
+        "access.add" | "access.change" => Some(("id".to_owned(), None, id)),
+        _ => None,
+    }
 }
 
 /// A value that was only encrypted with another key keeps its first nonce.
@@ -274,7 +282,7 @@ fn subject_of(action: &str, key: &str, record: &Value) -> String {
         "user.create" | "key.create" => format!("{name} ({})", record["role"].as_str().unwrap_or_default()),
         "access.default" if record["closed"] == true => "closed".to_owned(),
         "access.default" => "open".to_owned(),
-        "access.add" | "access.remove" => {
+        "access.add" | "access.change" | "access.remove" => {
             AccessRule::deserialize(record).map_or_else(|_| key.to_owned(), |rule| rule.definition.describe())
         }
         "account.connect" | "account.disconnect" => key.split('/').nth(1).unwrap_or(key).to_owned(),

@@ -68,6 +68,8 @@ pub struct NewAuditEvent {
     pub(super) subject: String,
     outcome: AuditOutcome,
     detail: Option<String>,
+    /// The name of the user whom it affects.
+    person: Option<String>,
 }
 
 impl NewAuditEvent {
@@ -79,6 +81,7 @@ impl NewAuditEvent {
             action: action.into(),
             subject: shortened(&subject, SUBJECT_CHARS_MAX),
             outcome: AuditOutcome::Succeeded,
+            person: None,
             // A long subject, such as a rule with its condition, stays readable.
             detail: (subject.chars().count() > SUBJECT_CHARS_MAX)
                 .then(|| shortened(&subject, DETAIL_CHARS_MAX)),
@@ -90,6 +93,13 @@ impl NewAuditEvent {
     pub fn about(self, subject: impl Display) -> Self {
         let subject = shortened(&subject.to_string(), SUBJECT_CHARS_MAX);
         Self { subject, ..self }
+    }
+
+    /// The action affects the user with this name, if there is one.
+    #[must_use]
+    pub fn affecting(self, user: Option<&str>) -> Self {
+        let person = user.map(str::to_owned);
+        Self { person, ..self }
     }
 
     /// The action failed.
@@ -257,6 +267,7 @@ impl AuditHandle {
     /// The event with the current time and trace, and with its users.
     pub(super) fn completed(&self, new: NewAuditEvent) -> AuditEvent {
         let principal = new.principal.clone();
+        let mut affected = new.person.clone();
         let mut event = new.at(clock::now());
         let Some(policy) = self.policy.get() else {
             return event;
@@ -268,8 +279,11 @@ impl AuditHandle {
         }
         // The holder of an invitation can act as that user.
         if event.action == "user.invite" {
-            let invited = policy.users().find(|user| user.name == event.subject);
-            event.person = invited.map(|user| AuditPerson {
+            affected = Some(event.subject.clone());
+        }
+        if let Some(name) = affected {
+            let user = policy.users().find(|user| user.name == name);
+            event.person = user.map(|user| AuditPerson {
                 id: user.id,
                 name: user.name.clone(),
             });

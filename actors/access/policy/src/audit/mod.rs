@@ -51,7 +51,7 @@ mod withdrawals;
 #[cfg(test)]
 mod tests;
 
-pub use act::AuditedAction;
+pub use act::{AuditedAction, RequestPreconditions};
 pub use chain::{AuditChain, HEAD_TREE};
 pub use erase::PastUsers;
 pub use error::AuditError;

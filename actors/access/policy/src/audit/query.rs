@@ -4,6 +4,7 @@ use troupe_protocol::access::{AuditEvent, AuditId, AuditPage, AuditQuery, UserId
 use troupe_store::{StoreError, TypedTree};
 
 use super::AuditError;
+use super::act::noun_of;
 use super::chain::AuditChain;
 
 const LIMIT_DEFAULT: u32 = 50;
@@ -114,10 +115,49 @@ fn matches(query: &AuditQuery, keys: &[String], person: Option<UserId>, event: &
         && query
             .subject
             .as_ref()
-            .is_none_or(|text| event.subject.contains(text.as_str()))
+            .is_none_or(|text| has_in_subject(event, text))
+        && query.object.as_ref().is_none_or(|object| is_about(event, object))
         && query.outcome.is_none_or(|outcome| event.outcome == outcome)
         && query.since.is_none_or(|since| event.at >= since)
         && query.until.is_none_or(|until| event.at < until)
+}
+
+fn has_in_subject(event: &AuditEvent, text: &str) -> bool {
+    let is_approval = noun_of(&event.action) == "approval";
+    let more = if is_approval {
+        event.detail.as_deref()
+    } else {
+        rule_id_of(event)
+    };
+    event.subject.contains(text) || more.is_some_and(|more| more.contains(text))
+}
+
+fn rule_id_of(event: &AuditEvent) -> Option<&str> {
+    let id = event.changes.iter().find(|change| change.field == "id")?;
+    let id = id.to.as_ref().or(id.from.as_ref())?;
+    event.action.starts_with("access.").then(|| id.trim_matches('"'))
+}
+
+/// Whether an event is in the history of `TABLE/NAME`.
+fn is_about(event: &AuditEvent, object: &str) -> bool {
+    let (table, name) = object.split_once('/').unwrap_or_default();
+    // A subject may go on with a tool, a role or options.
+    let rest = event.subject.strip_prefix(name);
+    let is_subject = rest
+        .is_some_and(|rest| rest.is_empty() || ["/", " (", ", "].iter().any(|next| rest.starts_with(next)));
+    match (table, noun_of(&event.action)) {
+        ("servers", "server" | "tool") | ("groups", "group") | ("users", "user") => is_subject,
+        ("users", _) => event.person.as_ref().is_some_and(|person| person.name == name),
+        ("rules", _) => rule_id_of(event) == Some(name),
+        ("groups", "user") => {
+            let quoted = serde_json::Value::from(name).to_string();
+            let has =
+                |groups: &Option<String>| groups.as_ref().is_some_and(|groups| groups.contains(&quoted));
+            let mut changes = event.changes.iter();
+            changes.any(|change| change.field == "groups" && has(&change.from) != has(&change.to))
+        }
+        _ => false,
+    }
 }
 
 #[cfg(test)]

@@ -387,7 +387,7 @@ impl Policy {
     }
 
     /// All keys, in no order.
-    pub(super) fn keys(&self) -> impl Iterator<Item = &KeyFacts> {
+    pub fn keys(&self) -> impl Iterator<Item = &KeyFacts> {
         self.keys.iter().flat_map(HashMap::values)
     }
 

@@ -12,7 +12,7 @@ use troupe_store::BlobId;
 
 use super::DocumentsHandle;
 use crate::error::{DocumentError, SYNC_REPORT_BYTES_MAX};
-use crate::record::{CollectionRecord, CollectionRight, SyncRecord, Uploader};
+use crate::record::{CollectionRecord, CollectionRight, SyncRecord};
 
 /// Length of the ID of a failed sync, in hexadecimal digits.
 const FAILURE_ID_CHARS: usize = 12;
@@ -199,21 +199,7 @@ impl FolderSyncs<'_> {
     ) -> Result<Option<CollectionRecord>, DocumentError> {
         let view = self.documents.view();
         let Some(known) = known else {
-            // Uploads could make no more collections than documents either.
-            let quota = self.documents.shared.capacity.documents_per_user_max;
-            if view
-                .collections
-                .values()
-                .filter(|known| principal.has_identity(known.owner.identity()))
-                .count()
-                >= quota
-            {
-                return Err(DocumentError::CountQuota(quota));
-            }
-            return Ok(Some(CollectionRecord::private(
-                name.clone(),
-                Uploader::of(principal),
-            )));
+            return self.documents.new_collection(name, principal).map(Some);
         };
         if known.right_of(principal, &view.policy.load()) < CollectionRight::Write
             || (principal.is_restricted && !known.owner.is(principal))

@@ -348,6 +348,20 @@ impl DocumentTrees {
         self.write(batch).await
     }
 
+    /// Adds a collection.
+    ///
+    /// # Errors
+    /// When it exists, or the write fails.
+    pub async fn add_collection(&self, new: &CollectionRecord) -> Result<(), DocumentError> {
+        let write = |batch: &mut RecordBatch| -> Result<(), DocumentError> {
+            if self.guarded_collection(batch, &new.name)?.is_some() {
+                return Err(DocumentError::CollectionExists(new.name.clone()));
+            }
+            Ok(self.collections.put_into(batch, new.name.as_str(), new)?)
+        };
+        self.write_decided(write).await
+    }
+
     /// Changes a collection, and returns it.
     ///
     /// # Errors

@@ -218,10 +218,13 @@ impl HealthHandle {
         let Ok(name) = ServerName::new("test") else {
             return TestReport::default();
         };
+        // As a health check, the test has no person's account, so a server that asks for one has answered rightly.
+        let needs_account = !transport.account_values().is_empty();
+        let transport = transport.without_account_values();
         let trial = self
             .upstreams
             .tester()
-            .try_out(&name, transport, options, start_timeout)
+            .try_out(&name, &transport, options, start_timeout)
             .await;
         let log = trial
             .log
@@ -244,6 +247,7 @@ impl HealthHandle {
                 tools_count: Some(u32::try_from(tools.len()).unwrap_or(u32::MAX)),
                 ..report
             },
+            Err(_) if needs_account && trial.is_unauthorized => TestReport { ok: true, ..report },
             Err(error) if trial.path_use == crate::upstream::PathUse::Unknown => {
                 let context =
                     "not tested: a test cannot change the allowed paths, which the server may need to";

@@ -15,7 +15,7 @@
 //! - `batch`: what is written, what stands in its way
 //! - `tree`: the typed view; `index`: its records by other keys; `feed`: which records have changed
 //! - `core`: the raw tree; `state`, `snapshot`: the log's view of it; `redo`: changes that are larger than a batch of the engine
-//! - `hook`: what is added to batches; `retry`: repeating a write after a conflict
+//! - `hook`: what is added to batches; `precondition`: what a caller has seen; `retry`: repeating a write after a conflict
 //! - `value`: records outside a store
 //! - `former`: records from before there were replicated trees
 //!
@@ -27,6 +27,7 @@ mod feed;
 pub(crate) mod former;
 mod hook;
 mod index;
+mod precondition;
 mod raw_record;
 mod redo;
 mod retry;
@@ -44,6 +45,7 @@ pub(super) use core::{RAW_TREES, ReplicatedCore, raw_key, split_raw_key};
 pub use feed::{AppliedChanges, RecordKey, TreeChange, TreeFeed, nudge};
 pub use hook::{HookAddition, Replacement, WriteHook};
 pub use index::{Index, IndexKeys};
+pub use precondition::Precondition;
 pub use raw_record::RawRecord;
 pub use retry::WriteAttempts;
 pub use snapshot::{Installation, ReplicatedSnapshot, SNAPSHOT_CHUNK_BYTES_MAX, records_of_chunk};

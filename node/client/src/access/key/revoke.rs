@@ -1,6 +1,7 @@
 //! `troupe key revoke`
 
 use clap::Args;
+use http::Method;
 use serde_json::Value;
 use troupe_protocol::{
     access::{KeptKeyReason, KeyInfo, KeyRevocation, NewKeyRevocation},
@@ -9,6 +10,7 @@ use troupe_protocol::{
 };
 
 use super::{all_keys, find};
+use crate::change::ChangeArgs;
 use crate::client::Client;
 use crate::cluster::call::moment;
 use crate::error::CliError;
@@ -44,6 +46,16 @@ pub(super) async fn run(client: &Client, args: RevokeArgs, output: Output) -> Re
     let unknown = format!("no key has the name or ID {key:?}; see `troupe key list`");
     let id = find(&all_keys(client).await?, key)?;
     if !args.descendants {
+        let change = ChangeArgs {
+            dry_run: false,
+            yes: args.yes,
+        };
+        let path = ["keys", id.as_str()];
+        client
+            .change(Method::DELETE, &path)
+            .previewed(change, output)
+            .is_confirmed(&Value::Null)
+            .await?;
         let is_decided =
             args.keep_descendants || args.yes || confirm_own_descendants(client, &id, output).await?;
         let choice = is_decided.then(|| ("keep_descendants", args.keep_descendants.to_string()));

@@ -64,7 +64,7 @@ pub struct InstallArgs {
     arguments: Vec<String>,
 }
 
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub struct UpgradeArgs {
     /// Name of the server.
     name: String,
@@ -224,6 +224,25 @@ async fn wait_for_tools(client: &Client, name: &str) {
         }
         tokio::time::sleep(TOOLS_POLL).await;
     }
+}
+
+/// Takes back the last change of a package, with its files if it has any.
+pub async fn undo_upgrade(
+    client: &Client,
+    name: &str,
+    change: crate::change::ChangeArgs,
+    output: Output,
+) -> Result<(), CliError> {
+    let operation = client.get(&["servers", name], &[]).await?["operation"].take();
+    let args = UpgradeArgs {
+        name: name.to_owned(),
+        undo: true,
+        restore_files: !operation["sandbox"].is_null() && operation["stateless"] != true,
+        dry_run: change.dry_run,
+        yes: change.yes,
+        ..UpgradeArgs::default()
+    };
+    upgrade(client, args, output).await
 }
 
 pub async fn upgrade(client: &Client, args: UpgradeArgs, output: Output) -> Result<(), CliError> {

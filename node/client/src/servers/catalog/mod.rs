@@ -3,6 +3,8 @@
 mod install;
 mod words;
 
+pub(super) use install::undo_upgrade;
+
 use std::{io::Read, path::Path, process::ExitCode, time::Duration};
 
 use clap::{Args, Subcommand};
@@ -18,6 +20,7 @@ use troupe_protocol::text::escaped;
 
 use super::server::read_input;
 use crate::access;
+use crate::change::note_replaced;
 use crate::client::Client;
 use crate::error::CliError;
 use crate::header_option::header_value;
@@ -229,10 +232,7 @@ async fn execute(client: &Client, command: CatalogCommand, output: Output) -> Re
                 Some(file) => new.content = Some(read_file(Path::new(&file))?),
             }
             output.note(&format!("reading {name} …"));
-            let added = client
-                .send_within(Method::PUT, &["catalogs", &name], &[], &new, SLOW_TIMEOUT)
-                .await?;
-            output.show(added, |catalog: Catalog| words::catalog(&catalog))?;
+            put(client, &name, &new, output).await?;
         }
         CatalogCommand::List => output.show(client.get(&["catalogs"], &[]).await?, words::catalogs)?,
         CatalogCommand::Refresh { name } => {
@@ -298,4 +298,20 @@ fn read_file(file: &Path) -> Result<String, CliError> {
         .and_then(unpack)
         .map_err(|error| failed(error.to_string()))?;
     decode_unicode(&bytes).map_err(|error| failed(error.to_string()))
+}
+
+async fn put(client: &Client, name: &str, new: &NewCatalog, output: Output) -> Result<(), CliError> {
+    let path = ["catalogs", name];
+    let put = client.change(Method::PUT, &path).within(Vec::new(), SLOW_TIMEOUT);
+    let (before, added) = put
+        .merge(&path, async |_: Option<&Catalog>| Ok(new))
+        .await?
+        .unwrap_or_default();
+    output.show(added, |catalog: Catalog| {
+        if let Some(before) = before {
+            let fields = |catalog: &Catalog| json!({ "url": catalog.url, "entries": catalog.entries });
+            note_replaced(name, &fields(&before), &fields(&catalog), output);
+        }
+        words::catalog(&catalog)
+    })
 }

@@ -20,7 +20,7 @@ pub struct ProcessArgs {
     pub idle_stop: Option<u64>,
 }
 
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub struct SandboxArgs {
     /// Run the process in a sandbox (Linux). It can then use system files, its own package, a private home folder, and
     /// what the --allow options name. Each of these options turns the sandbox on, too.

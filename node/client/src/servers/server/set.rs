@@ -20,6 +20,7 @@ use super::{
     start::{START_TIME_MAX, WaitArgs, print_progress_during, read_report, show_server},
     tool_timeout,
 };
+use crate::change::{Change, ChangeArgs};
 use crate::client::Client;
 use crate::duration::milliseconds;
 use crate::error::CliError;
@@ -53,6 +54,8 @@ pub struct SetArgs {
     cwd: Option<String>,
     #[command(flatten)]
     wait: WaitArgs,
+    #[command(flatten)]
+    change: ChangeArgs,
     #[command(flatten)]
     process: ProcessArgs,
     /// Remove a permission of the sandbox: a path, a host, or a name of --install-env; can be repeated.
@@ -227,6 +230,7 @@ pub async fn run(
 ) -> Result<ExitCode, CliError> {
     let name = args.name.clone();
     let wait = args.wait;
+    let change = args.change;
     let document = openapi_document::source(args.openapi.as_deref(), readers, output).await?;
     let grpc = args.grpc.source(readers)?;
     if args.cwd.is_none() && !args.command.is_empty() {
@@ -273,7 +277,24 @@ pub async fn run(
     super::placement::warn_of_left_files(client, &name, &patch, output).await?;
     let before = client.get(&["servers", &name], &[]).await?;
     let was_failing = read_report(&before["health"])?.has_failed();
-    let detail = send_patch(client, &name, &patch, wait, output).await?;
+    let path = ["servers", name.as_str()];
+    if !client
+        .change(Method::PATCH, &path)
+        .previewed(change, output)
+        .is_confirmed(&serde_json::json!(patch))
+        .await?
+    {
+        return Ok(ExitCode::SUCCESS);
+    }
+    let detail = send_patch(
+        client,
+        &name,
+        client.change(Method::PATCH, &path),
+        &patch,
+        wait,
+        output,
+    )
+    .await?;
     if let Some(count) = detail["accounts_disconnected"].as_u64() {
         output.note(&format!(
             "disconnected personal accounts: {count}. They were given for the former address or program, and return if you change it back within seven days"
@@ -288,7 +309,7 @@ pub async fn run(
             // The change has not stopped it, and a repair can take several commands.
             ended = Ok(ExitCode::SUCCESS);
         } else {
-            output.note(&format!("the change is saved, although {name} does not start"));
+            output.note(&format!("the change is saved, although {name} does not start; `troupe server revert {name}` goes back to what worked"));
         }
     }
     // A changed command may name a path, which binds the server.
@@ -315,20 +336,23 @@ pub async fn run(
 }
 
 /// The node checks a new command or URL, because only the node can bring back the secrets of the former one.
-async fn send_patch(
+pub(super) async fn send_patch(
     client: &Client,
     name: &str,
+    change: Change<'_>,
     patch: &ServerPatch,
     wait: WaitArgs,
     output: Output,
 ) -> Result<Value, CliError> {
-    let path = ["servers", name];
     let (Some(timeout), true) = (wait.timeout(), patch.names_command_or_url()) else {
-        return client.patch(&path, patch).await;
+        return Ok(change.send(patch).await?.unwrap_or_default());
     };
-    let query = [("wait_ms", timeout.as_millis().to_string())];
     // An installation, a start, and the start of the former command.
-    let request = client.send_within(Method::PATCH, &path, &query, patch, 3 * START_TIME_MAX);
+    let change = change.within(
+        vec![("wait_ms", timeout.as_millis().to_string())],
+        3 * START_TIME_MAX,
+    );
+    let request = async { Ok(change.send(patch).await?.unwrap_or_default()) };
     print_progress_during(client, name, request, output).await
 }
 

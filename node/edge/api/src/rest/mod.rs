@@ -10,6 +10,7 @@ pub mod blobs;
 mod call_records;
 pub mod cluster;
 mod cluster_models;
+mod consequences;
 mod console;
 mod conversations;
 pub mod documents;
@@ -82,5 +83,6 @@ fn documented() -> OpenApiRouter<ApiState> {
         .merge(access::access_changes::routes())
         .merge(access::access_explanation::routes())
         .merge(setup::routes())
+        .merge(consequences::routes())
         .merge(openapi::routes())
 }

@@ -32,6 +32,9 @@ const CONVENTIONS: &str = "\
     Create a key with `troupe key add NAME`, and send it as `Authorization: Bearer trp_…`. Web pages of other sites can call the \
     API if `edge.origins_allowed` contains their origin. They must send a key; Troupe ignores their session cookies.\n\n\
     Lists are returned in pages: `{items, next_cursor?, total}`. For the next page, send `next_cursor` as `cursor`.\n\n\
+    The response for one named object, such as a user or a limit, has an `ETag`. Send it as `If-Match` with a change of that object, or \
+    send `If-None-Match: *` to add one without replacing another. If the condition does not hold, the status is 412, and nothing is \
+    changed. `POST /api/v1/previews` tells the consequences of a change beforehand.\n\n\
     Errors are problem documents (RFC 9457) with a stable code such as `T2003`; `/errors/T2003` explains the code. MCP clients get \
     JSON-RPC errors with the code in `error.data.code`, and errors below `/v1` have the form of the OpenAI API.\n\n\
     If an answer takes longer than `edge.request_timeout_ms`, `/api/v1/ask` fails with status 504 and names the conversation. The \

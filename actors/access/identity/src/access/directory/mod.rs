@@ -27,8 +27,6 @@ mod storage;
 #[cfg(test)]
 mod tests;
 
-use std::collections::HashSet;
-
 use secrecy::SecretString;
 use troupe_policy::{has_expired, is_active};
 use troupe_protocol::access::{
@@ -124,22 +122,12 @@ impl AccessActor {
         self.change(|access, batch| {
             let user = access.state.directory().new_user(&new, &by.name, clock::now())?;
             let id = account.unwrap_or(user.id);
-            if let Some(definition) = new.rule() {
-                // Checked for everyone, because the user does not exist yet.
-                let for_everyone = NewAccessRule {
-                    callers: vec![RuleCaller::Everyone],
-                    ..definition.clone()
-                };
-                let directory = access.state.directory();
-                let checked =
-                    directory.rule_after(None, &for_everyone, &HashSet::new(), &by.name, clock::now())?;
-                access.trees.directory.put_rule(
-                    batch,
-                    &AccessRule {
-                        definition,
-                        ..checked
-                    },
-                )?;
+            if let Some(list) = new.rule() {
+                let rule = access
+                    .state
+                    .directory()
+                    .server_list(list, &by.name, clock::now())?;
+                access.trees.directory.put_rule(batch, &rule)?;
             }
             access
                 .trees
@@ -259,8 +247,23 @@ impl AccessActor {
 
     async fn put_group(&mut self, new: NewGroup, by: &Principal) -> Result<Group, AccessError> {
         self.change(|access, batch| {
-            let group = access.state.directory().group(&new, &by.name, clock::now())?;
-            access.trees.directory.put_group(batch, &group)?;
+            let directory = access.state.directory();
+            let trees = &access.trees.directory;
+            let group = directory.group(&new, &by.name, clock::now())?;
+            trees.require_group(batch, &group.name, directory.groups.get(&group.name))?;
+            trees.put_group(batch, &group)?;
+            for user in directory.changed_members(&new)? {
+                trees.replace_user(batch, &user)?;
+            }
+            if let Some(list) = new.rule() {
+                trees.put_rule(batch, &directory.server_list(list, &by.name, clock::now())?)?;
+            } else if new.only_servers.is_some() {
+                let caller = RuleCaller::Group(group.name.clone());
+                let mut rules = directory.rules.values();
+                if let Some(list) = rules.find(|rule| rule.definition.is_server_list_of(&caller)) {
+                    trees.remove_rule(batch, list.id);
+                }
+            }
             Ok(group)
         })
         .await

@@ -1,9 +1,10 @@
 //! Rules that leave their callers only some servers (`except_servers`). Pure.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 
 use troupe_protocol::access::{AccessRule, NewAccessRule, RuleCaller, RuleEffect, RuleId};
 use troupe_protocol::server::ServerName;
+use troupe_protocol::time::Timestamp;
 
 use super::state::UserDirectory;
 use crate::access::AccessError;
@@ -22,6 +23,31 @@ impl UserDirectory {
             .values()
             .filter(|rule| rule.definition.except_servers.is_some());
         lists.find(|rule| BTreeSet::from_iter(&rule.definition.callers) == callers)
+    }
+
+    /// The record of a list whose caller may be created in the same write.
+    pub(super) fn server_list(
+        &self,
+        mut list: NewAccessRule,
+        by: &str,
+        now: Timestamp,
+    ) -> Result<AccessRule, AccessError> {
+        let known = self.server_list_replaced_by(&list);
+        if let Some(known) = known {
+            list = NewAccessRule {
+                except_servers: list.except_servers,
+                ..known.definition.clone()
+            };
+        }
+        let for_everyone = NewAccessRule {
+            callers: vec![RuleCaller::Everyone],
+            ..list.clone()
+        };
+        let checked = self.rule_after(known, &for_everyone, &HashSet::new(), by, now)?;
+        Ok(AccessRule {
+            definition: list,
+            ..checked
+        })
     }
 
     /// The lists and grants that are removed with a user, because they name no other caller.

@@ -185,15 +185,25 @@ impl UserDirectory {
     }
 
     pub fn changed_user(&self, name: &str, patch: &UserPatch) -> Result<User, AccessError> {
-        let mut user = self.user_named(name)?.clone();
-        if let Some(groups) = &patch.groups {
-            self.check_groups(groups)?;
-            user.groups.clone_from(groups);
+        let user = self.user_named(name)?;
+        self.check_groups(patch.groups.as_deref().unwrap_or_default())?;
+        Ok(patch.applied_to(user))
+    }
+
+    /// The users who join or leave a group, as they are afterwards.
+    pub fn changed_members(&self, new: &NewGroup) -> Result<Vec<User>, AccessError> {
+        let mut changed: BTreeMap<UserId, User> = BTreeMap::new();
+        for name in new.leave.iter().chain(&new.join) {
+            let known = self.user_named(name)?;
+            if known.groups.contains(&new.name) != new.join.contains(name) {
+                let mut user = known.clone();
+                user.groups.retain(|group| *group != new.name);
+                user.groups
+                    .extend(new.join.contains(name).then(|| new.name.clone()));
+                changed.insert(user.id, user);
+            }
         }
-        user.role = patch.role.unwrap_or(user.role);
-        user.is_deactivated = patch.is_deactivated.unwrap_or(user.is_deactivated);
-        user.expires_at = patch.expires_at.unwrap_or(user.expires_at);
-        Ok(user)
+        Ok(changed.into_values().collect())
     }
 
     /// The new record of a group. An existing group keeps its creator, and the fields that the request does not have.

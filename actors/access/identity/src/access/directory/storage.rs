@@ -48,7 +48,7 @@ const RULES_LIFE_CYCLE: LifeCycle = LifeCycle::new(
     Audit::Changes(&[AuditedKind {
         prefix: "",
         fields: Some(""),
-        actions: ["access.add", "access.add", "access.remove"],
+        actions: ["access.add", "access.change", "access.remove"],
     }]),
 );
 const USERS_LIFE_CYCLE: LifeCycle = LifeCycle::new(
@@ -380,6 +380,21 @@ impl DirectoryTrees {
 
     pub fn put_group(&self, batch: &mut RecordBatch, group: &Group) -> Result<(), StoreError> {
         self.groups.put_into(batch, &group.name, group)
+    }
+
+    /// Makes a batch fail unless a group is stored as its writer has seen it.
+    pub fn require_group(
+        &self,
+        batch: &mut RecordBatch,
+        name: &str,
+        seen: Option<&Group>,
+    ) -> Result<(), StoreError> {
+        let version = match self.groups.get_versioned(name)? {
+            Some(stored) if Some(&stored.value) == seen => Some(stored.version),
+            _ => seen.and_then(|seen| self.groups.version_of(name, seen)),
+        };
+        self.groups.guard_into(batch, name, version);
+        Ok(())
     }
 
     pub fn remove_group(&self, batch: &mut RecordBatch, name: &str) {

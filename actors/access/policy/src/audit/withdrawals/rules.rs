@@ -1,4 +1,4 @@
-//! Why access rules came and went since a backup. An entry has the text of its rule, and not the ID.
+//! Why access rules came and went since a backup. Entries are matched by the text of their rule, because older ones lack the ID.
 
 use std::collections::{HashMap, HashSet};
 
@@ -22,7 +22,7 @@ pub(super) struct RuleChanges {
 impl RuleChanges {
     pub(super) fn reads(event: &AuditEvent) -> bool {
         let action = event.action.as_str();
-        ["access.add", "access.remove"].contains(&action) || is_about_server(action)
+        ["access.add", "access.change", "access.remove"].contains(&action) || is_about_server(action)
     }
 
     pub(super) fn of(events: &[AuditEvent], since: Timestamp) -> Self {
@@ -43,7 +43,7 @@ impl RuleChanges {
                 action if is_about_server(action) => {
                     gone_servers.remove(&subject);
                 }
-                "access.add" if !is_by_restore(event) => {
+                "access.add" | "access.change" if !is_by_restore(event) => {
                     found.written.insert(subject);
                 }
                 "access.remove" => {

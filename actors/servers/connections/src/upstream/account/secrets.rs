@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use secrecy::SecretString;
+use troupe_protocol::access::TemplatePart;
 use troupe_protocol::access::{SecretName, SecretTemplate, TemplateError};
 use troupe_protocol::error::Code;
 use troupe_protocol::failure::Failure;
@@ -22,6 +23,25 @@ const LOGIN_READ_TIMEOUT: Duration = Duration::from_secs(10);
 pub(in crate::upstream) struct AccountSecrets {
     pub secrets: Arc<dyn SecretSource>,
     pub account: AccountKey,
+    /// Values that are tried in place of the stored ones.
+    pub given: Vec<(SecretName, SecretString)>,
+}
+
+impl AccountSecrets {
+    fn filled(&self, template: &SecretTemplate) -> Result<SecretTemplate, TemplateError> {
+        let mut filled = String::new();
+        for part in self.account.fill(template)?.parts() {
+            let part = match part {
+                TemplatePart::Literal(text) => SecretTemplate::literal(&text),
+                TemplatePart::Secret(name) => match self.given.iter().find(|(given, _)| *given == name) {
+                    Some((_, value)) => SecretTemplate::literal(secrecy::ExposeSecret::expose_secret(value)),
+                    None => SecretTemplate::of_secret(&name),
+                },
+            };
+            filled.push_str(part.as_str());
+        }
+        SecretTemplate::new(filled)
+    }
 }
 
 impl SecretSource for AccountSecrets {
@@ -31,7 +51,7 @@ impl SecretSource for AccountSecrets {
         deadline: Deadline,
     ) -> BoxFuture<'a, Result<SecretString, SecretFailure>> {
         Box::pin(async move {
-            let template = self.account.fill(template).map_err(|error| invalid(&error))?;
+            let template = self.filled(template).map_err(|error| invalid(&error))?;
             let resolved = self.secrets.resolve_for_account(&template, deadline).await;
             let is_missing =
                 |secret: &SecretName| self.account.owns(secret) && !self.secrets.contains(secret);

@@ -122,7 +122,21 @@ impl UpstreamConnectionPool {
         Arc::new(AccountSecrets {
             secrets: Arc::clone(&self.secrets),
             account: account.clone(),
+            given: Vec::new(),
         })
+    }
+
+    /// As [`Self::secrets_of`], with these values in place of the stored ones.
+    pub fn secrets_with(
+        &self,
+        account: &AccountKey,
+        given: Vec<(SecretName, secrecy::SecretString)>,
+    ) -> impl SecretSource {
+        AccountSecrets {
+            secrets: Arc::clone(&self.secrets),
+            account: account.clone(),
+            given,
+        }
     }
 
     /// The secrets and tokens of a connection: those of its account, if it has one.

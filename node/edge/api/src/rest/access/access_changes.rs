@@ -46,6 +46,15 @@ async fn preview_access(
     caller: Caller,
     ApiJson(KnownFields(change)): ApiJson<KnownFields<AccessChange>>,
 ) -> ApiResult<Json<AccessImpact>> {
+    Ok(Json(impact_of_change(&state, &caller, change).await?))
+}
+
+pub(crate) async fn impact_of_change(
+    state: &ApiState,
+    caller: &Caller,
+    change: AccessChange,
+) -> ApiResult<AccessImpact> {
+    let state = state.clone();
     let before = state.access.policy().load_full();
     let mut records = before.records();
     let mut existing_rule = None;
@@ -92,20 +101,28 @@ async fn preview_access(
             impact
                 .warnings
                 .extend(check_for_mistakes(&state, &after, &rule.definition, &known));
+            if !rule.definition.tools.is_empty() {
+                let doubts = state
+                    .setups
+                    .doubts_about(&rule.definition, &state.router.all_tools());
+                impact
+                    .warnings
+                    .extend(doubts.unwrap_or_else(|error| vec![format!("cannot check the tools ({error})")]));
+            }
         }
         impact
     });
     let impact = compared
         .await
         .map_err(|error| ApiError::new(Code::Internal, error.to_string()))?;
-    Ok(Json(AccessImpact {
+    Ok(AccessImpact {
         existing_rule,
         ..impact
-    }))
+    })
 }
 
 /// Adds the allow rules that would come with a list of the only servers.
-fn add_grants(
+pub(crate) fn add_grants(
     state: &ApiState,
     records: &mut PolicyRecords,
     list: &AccessRule,
@@ -159,7 +176,7 @@ async fn show_access_matrix(
 
 /// The callers and servers that exist, and the servers that a rule names before they are added. Owners get their servers only,
 /// and what virtual servers offer of them.
-pub(super) fn known(
+pub(crate) fn known(
     state: &ApiState,
     reader: &Principal,
     policy: &Policy,

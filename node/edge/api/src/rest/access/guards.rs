@@ -31,7 +31,7 @@ const LISTED_AT_ONCE_MAX: usize = 16;
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(routes!(list_guards))
-        .routes(routes!(set_guard, remove_guard))
+        .routes(routes!(show_guard, set_guard, remove_guard))
         .routes(routes!(list_tool_changes))
         .routes(routes!(accept_tool))
 }
@@ -50,6 +50,20 @@ async fn list_guards(
     Json(Page::found(guards.collect(), &query, |guard, search| {
         guard.name.contains(search)
     }))
+}
+
+/// Returns a guard.
+#[utoipa::path(
+    get, path = "/api/v1/guards/{name}", tag = "guards", params(("name" = String, Path)), responses((status = 200, body = Guard))
+)]
+async fn show_guard(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+) -> ApiResult<Json<Guard>> {
+    let guard = state.guards.list().into_iter().find(|guard| guard.name == name);
+    let guard = guard.ok_or_else(|| ObjectError::not_found::<GuardKind>(&name))?;
+    Ok(Json(state.viewer(&caller.principal).guard(guard)))
 }
 
 /// Creates or replaces a guard. All nodes apply the guard when the response arrives.

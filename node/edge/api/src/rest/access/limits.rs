@@ -9,7 +9,7 @@ use troupe_protocol::{
     known_fields::KnownFields,
     limits::{CallerLimit, Limit, LimitDefinition, ListedLimit},
 };
-use troupe_setup::kinds::LimitKind;
+use troupe_setup::kinds::{LimitKind, ObjectError};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use super::access_explanation::named;
@@ -20,7 +20,7 @@ pub fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(list_limits))
         .routes(routes!(list_own_limits))
         .routes(routes!(list_user_limits))
-        .routes(routes!(set_limit, remove_limit))
+        .routes(routes!(show_limit, set_limit, remove_limit))
 }
 
 /// Lists the limits by name, with their usage.
@@ -100,6 +100,17 @@ async fn limits_of(
         prices.retain(|tool, _| tool.split_once("__").is_none_or(|(server, _)| is_shown(server)));
     }
     page.with_items(items)
+}
+
+/// Returns a limit.
+#[utoipa::path(
+    get, path = "/api/v1/limits/{name}", tag = "limits", params(("name" = String, Path)), responses((status = 200, body = Limit))
+)]
+async fn show_limit(State(state): State<ApiState>, ApiPath(name): ApiPath<String>) -> ApiResult<Json<Limit>> {
+    let limit = state.limits.list().into_iter().find(|limit| limit.name == name);
+    Ok(Json(
+        limit.ok_or_else(|| ObjectError::not_found::<LimitKind>(&name))?,
+    ))
 }
 
 /// Creates or replaces a limit. All nodes apply the limit when the response arrives. If the request changes only the

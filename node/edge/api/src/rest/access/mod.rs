@@ -1,4 +1,4 @@
-//! Users, groups and access rules.
+//! Users; in the modules, groups, access rules, keys and what else decides about access.
 
 pub(crate) mod access_changes;
 pub(crate) mod access_explanation;
@@ -8,20 +8,20 @@ pub(crate) mod audit;
 pub(crate) mod client_summary;
 pub(super) mod consent;
 pub(crate) mod granting;
+pub(crate) mod groups;
 pub(super) mod guards;
 pub(crate) mod key_descendants;
 pub(crate) mod key_rotation;
 pub(crate) mod keys;
 pub(crate) mod limits;
 pub(crate) mod on_behalf;
+pub(crate) mod rules;
 pub(crate) mod secrets;
 mod server_callers;
 pub(crate) mod session;
 mod upgrade;
 
 pub use upgrade::upgrade_child;
-
-use std::collections::HashMap;
 
 use axum::{Extension, Json, extract::State, response::IntoResponse};
 use http::{HeaderMap, StatusCode};
@@ -31,17 +31,12 @@ use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_identity::access::{AccessError, INVITATION_TTL};
 use troupe_policy::Policy;
 use troupe_protocol::{
-    access::{
-        AccessRule, Group, ListedGroup, ListedUser, NewAccessRule, NewGroup, NewLinkedAccount, NewUser, Role,
-        RuleCaller, RuleId, User, UserInvitation, UserPatch,
-    },
+    access::{ListedUser, NewLinkedAccount, NewUser, RuleCaller, User, UserInvitation, UserPatch},
     api::{Page, PageQuery},
     error::Code,
-    known_fields::KnownFields,
     time::Timestamp,
 };
-use troupe_registry::RegistryError;
-use troupe_runtime::{blocking, clock};
+use troupe_runtime::clock;
 use troupe_setup::references::{HasReferences, ReferenceTarget};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
@@ -55,10 +50,8 @@ pub fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(invite_user))
         .routes(routes!(link_account))
         .routes(routes!(unlink_account))
-        .routes(routes!(list_groups, put_group))
-        .routes(routes!(remove_group))
-        .routes(routes!(list_rules, add_rule))
-        .routes(routes!(remove_rule))
+        .merge(groups::routes())
+        .merge(rules::routes())
         .merge(client_summary::routes())
         .merge(key_descendants::routes())
         .merge(server_callers::routes())
@@ -284,171 +277,9 @@ async fn unlink_account(
     Ok(Json(unlinked?))
 }
 
-/// Lists the groups.
-#[utoipa::path(
-    get, path = "/api/v1/groups", tag = "access", params(PageQuery), responses((status = 200, body = Page<ListedGroup>))
-)]
-async fn list_groups(
-    State(state): State<ApiState>,
-    ApiQuery(query): ApiQuery<PageQuery>,
-) -> ApiResult<Json<Page<ListedGroup>>> {
-    let listing = blocking(move || {
-        let policy = state.access.policy().load_full();
-        let mut members: HashMap<String, Vec<String>> = HashMap::new();
-        for user in state.access.users() {
-            for group in policy.groups_of(&user) {
-                members.entry(group).or_default().push(user.name.clone());
-            }
-        }
-        let groups = state.access.groups().into_iter().map(|group| ListedGroup {
-            members: members.remove(&group.name).unwrap_or_default(),
-            group,
-        });
-        page(groups.collect(), |listed| listed.group.name.as_str(), &query)
-    });
-    let page = listing
-        .await
-        .map_err(|error| ApiError::new(Code::Internal, error.to_string()))?;
-    Ok(Json(page))
-}
-
-/// Creates or changes a group. Absent fields of an existing group keep their values.
-/// To add a user to the group, use `PATCH /api/v1/users/{name}`.
-#[utoipa::path(
-    post, path = "/api/v1/groups", tag = "access", request_body = NewGroup, responses((status = 200, body = Group))
-)]
-async fn put_group(
-    State(state): State<ApiState>,
-    caller: Caller,
-    ApiJson(new): ApiJson<NewGroup>,
-) -> ApiResult<Json<Group>> {
-    let mut subject = new.name.clone();
-    if let Some(owns) = &new.owns {
-        for name in owns {
-            let entry = state.registry.view().get(name);
-            entry.ok_or_else(|| RegistryError::NotFound { name: name.clone() })?;
-        }
-        subject = format!("{subject}, owns [{}]", owns.join(", "));
-    }
-    if let Some(audits) = new.audits {
-        subject = format!("{subject}, audits: {audits}");
-    }
-    if let Some(plans) = new.plans {
-        subject = format!("{subject}, plans: {plans}");
-    }
-    let audited = state.auditing(&caller, "group.put", &subject);
-    let put = state.access.put_group(new, &caller.principal).await;
-    audited.ended(&put);
-    Ok(Json(put?))
-}
-
-/// Removes a group, but not the users in the group. The request fails if an access rule or limit names the group.
-#[utoipa::path(
-    delete, path = "/api/v1/groups/{name}", tag = "access", params(("name" = String, Path)),
-    responses((status = 204, description = "removed"))
-)]
-async fn remove_group(
-    State(state): State<ApiState>,
-    caller: Caller,
-    ApiPath(name): ApiPath<String>,
-) -> ApiResult<StatusCode> {
-    let audited = state.auditing(&caller, "group.remove", &name);
-    let limits = limits_with(&state, ReferenceTarget::Group, &name);
-    let removed = if limits.is_empty() {
-        state.access.remove_group(&name).await
-    } else {
-        Err(state.access.in_use(&RuleCaller::Group(name), limits))
-    };
-    audited.ended(&removed);
-    removed?;
-    Ok(StatusCode::NO_CONTENT)
-}
-
 /// The limits that name this caller, as an error lists them.
 pub(crate) fn limits_with(state: &ApiState, target: ReferenceTarget, name: &str) -> Vec<String> {
     let limits = state.limits.list().into_iter();
     let meant = limits.filter(|limit| limit.definition.refers_to(target, name));
     meant.map(|limit| format!("limit {}", limit.name)).collect()
-}
-
-/// Lists the access rules, oldest first. Owners get the rules that name only their servers.
-#[utoipa::path(
-    get, path = "/api/v1/access/rules", tag = "access", params(PageQuery),
-    responses((status = 200, body = Page<AccessRule>))
-)]
-async fn list_rules(
-    State(state): State<ApiState>,
-    caller: Caller,
-    ApiQuery(query): ApiQuery<PageQuery>,
-) -> Json<Page<AccessRule>> {
-    let mut rules: Vec<AccessRule> = state.access.policy().load().rules().cloned().collect();
-    if let Some(own) = state.readable_servers(&caller.principal) {
-        rules.retain(|rule| own.covers(&rule.definition.servers));
-    }
-    if let Some(search) = &query.search {
-        rules.retain(|rule| serde_json::to_string(rule).is_ok_and(|text| text.contains(search.as_str())));
-    }
-    Json(Page::slice(
-        rules.into_iter(),
-        query.cursor.as_deref(),
-        query.limit,
-    ))
-}
-
-/// Adds an access rule. All nodes apply the rule when the response arrives. If the same rule exists, the response is
-/// that rule. A rule whose `name` is the name or ID of another rule replaces that rule. The header
-/// `Troupe-Warning` has the warnings about the rule that the preview has too.
-#[utoipa::path(
-    post, path = "/api/v1/access/rules", tag = "access", request_body = NewAccessRule,
-    responses((status = 201, body = AccessRule))
-)]
-async fn add_rule(
-    State(state): State<ApiState>,
-    caller: Caller,
-    ApiJson(KnownFields(new)): ApiJson<KnownFields<NewAccessRule>>,
-) -> ApiResult<impl IntoResponse> {
-    state.check_manages(&caller.principal, &new)?;
-    access_changes::check_rule(&state, &new)?;
-    let opens = access_changes::virtual_names(&state, &new);
-    let before = state.access.policy().load_full();
-    let audited = state.auditing(&caller, "access.add", &new.describe());
-    let added = state.access.add_rule(new, opens, false, &caller.principal).await;
-    audited.ended(&added);
-    let rule = added?;
-    let former = before.rule(rule.id).map(|former| former.definition.clone());
-    granting::grant_listed(&state, &caller, &rule.definition, former).await?;
-    let warnings =
-        access_changes::warn_of_stored_rule(&state, &caller.principal, rule.definition.clone()).await;
-    Ok((StatusCode::CREATED, Extension(warnings), Json(rule)))
-}
-
-/// Removes an access rule.
-#[utoipa::path(
-    delete, path = "/api/v1/access/rules/{id}", tag = "access", params(("id" = RuleId, Path)),
-    responses((status = 204, description = "removed"))
-)]
-async fn remove_rule(
-    State(state): State<ApiState>,
-    caller: Caller,
-    ApiPath(id): ApiPath<String>,
-) -> ApiResult<StatusCode> {
-    let rule: RuleId = id.parse().map_err(|_| {
-        let detail = format!("access rule {id:?} does not exist; see `troupe access list`");
-        ApiError::new(Code::AccessRuleNotFound, detail)
-    })?;
-    let known = state.access.policy().load().rule(rule).cloned();
-    match &known {
-        Some(known) => state.check_manages(&caller.principal, &known.definition)?,
-        None if caller.principal.may(Role::Admin) => {}
-        None => return Err(AccessError::RuleNotFound { id: rule }.into()),
-    }
-    let audited = state.auditing(
-        &caller,
-        "access.remove",
-        &known.map_or(id, |rule| rule.definition.describe()),
-    );
-    let removed = state.access.remove_rule(rule).await;
-    audited.ended(&removed);
-    removed?;
-    Ok(StatusCode::NO_CONTENT)
 }

@@ -61,11 +61,17 @@ async fn list_changes_by_others(
         ..AuditQuery::default()
     };
     let found = state.audit_log.list(query).await?;
-    let by_others = found
-        .items
-        .into_iter()
-        .filter(|event| event.user_id != Some(person));
-    let changes = by_others.map(|event| ChangeByOther {
+    let mut by_others = found.items;
+    by_others.retain(|event| event.user_id != Some(person) && !event.action.starts_with("approval."));
+    // A person who has signed in by an invitation knows of one. A further one may be somebody else's way in.
+    let is_invited = caller.principal.key_id.is_none() && caller.principal.account.is_none();
+    if is_invited
+        && found.next_cursor.is_none()
+        && let Some(first) = by_others.iter().rposition(|event| event.action == "user.invite")
+    {
+        by_others.remove(first);
+    }
+    let changes = by_others.into_iter().map(|event| ChangeByOther {
         at: event.at,
         actor: event.user.unwrap_or(event.principal),
         action: event.action,

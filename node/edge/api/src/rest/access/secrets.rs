@@ -1,6 +1,7 @@
 //! Secrets in the vault. They can be written but not read.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use axum::{Json, extract::State};
 use http::StatusCode;
@@ -17,13 +18,13 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::state::ApiState;
 
-/// Maximum number of servers that are listed for a secret.
+/// Maximum number of objects that are listed for a secret.
 const USED_BY_MAX: usize = 100;
 
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(routes!(list_secrets))
-        .routes(routes!(put_secret, remove_secret))
+        .routes(routes!(show_secret, put_secret, remove_secret))
         .routes(routes!(rotate_secrets_key))
         .routes(routes!(list_secret_sources))
 }
@@ -40,7 +41,7 @@ async fn list_secrets(
     let mut secrets = state.vault.list();
     // People manage the credentials of their accounts themselves.
     secrets.retain(|secret| secret.name.account_value().is_none());
-    name_servers(&state, &mut secrets);
+    name_users(&state, &mut secrets);
     if let Some(search) = &query.search {
         secrets.retain(|secret| secret.name.as_str().contains(search.as_str()));
     }
@@ -49,6 +50,27 @@ async fn list_secrets(
         query.cursor.as_deref(),
         query.limit,
     ))
+}
+
+/// Returns the dates and the users of a secret, never its value.
+#[utoipa::path(
+    get, path = "/api/v1/secrets/{name}", tag = "secrets", params(("name" = String, Path)), responses((status = 200, body = SecretInfo))
+)]
+async fn show_secret(
+    State(state): State<ApiState>,
+    ApiPath(name): ApiPath<String>,
+) -> ApiResult<Json<SecretInfo>> {
+    let name = secret_name(&name)?;
+    let info = state.vault.info(&name).ok_or_else(|| {
+        let detail = format!(
+            "secret {:?} does not exist; see `troupe secret list`",
+            name.as_str()
+        );
+        ApiError::new(Code::SecretNotFound, detail)
+    });
+    let mut info = info?;
+    name_users(&state, std::slice::from_mut(&mut info));
+    Ok(Json(info))
 }
 
 /// Creates or replaces a secret. Servers that use the secret restart or reconnect with the new value; their running calls
@@ -74,7 +96,7 @@ async fn put_secret(
     if is_new_value {
         info.restarted = enabled_servers_with(&state, &info.name);
     }
-    name_servers(&state, std::slice::from_mut(&mut info));
+    name_users(&state, std::slice::from_mut(&mut info));
     Ok(Json(info))
 }
 
@@ -89,13 +111,38 @@ fn enabled_servers_with(state: &ApiState, secret: &SecretName) -> Vec<ServerName
     servers.map(|entry| entry.name.clone()).collect()
 }
 
-/// Names the servers that refer to each secret.
-fn name_servers(state: &ApiState, secrets: &mut [SecretInfo]) {
-    let by_secret = state.registry.view().servers_by_secret();
+/// The objects that use each secret, as `KIND/NAME`.
+pub(crate) fn users_by_secret(state: &ApiState) -> BTreeMap<SecretName, Vec<String>> {
+    let mut users: BTreeMap<SecretName, Vec<String>> = BTreeMap::new();
+    let mut add = |secret: SecretName, user: String| {
+        let known = users.entry(secret).or_default();
+        if known.len() < USED_BY_MAX && !known.contains(&user) {
+            known.push(user);
+        }
+    };
+    for (model, secret) in state.language_model.secrets() {
+        add(secret, format!("model/{model}"));
+    }
+    for (catalog, secret) in state.catalogs.secrets() {
+        add(secret, format!("catalog/{catalog}"));
+    }
+    for guard in state.guards.list() {
+        if let Some(secret) = guard.definition.webhook.and_then(|webhook| webhook.secret) {
+            add(secret, format!("guard/{}", guard.name));
+        }
+    }
+    for (secret, servers) in state.registry.view().servers_by_secret() {
+        for server in servers.iter().take(USED_BY_MAX) {
+            add(secret.clone(), format!("server/{server}"));
+        }
+    }
+    users
+}
+
+fn name_users(state: &ApiState, secrets: &mut [SecretInfo]) {
+    let mut users = users_by_secret(state);
     for secret in secrets {
-        let servers = by_secret.get(&secret.name).into_iter().flatten();
-        let named = servers.take(USED_BY_MAX).map(|server| format!("server/{server}"));
-        secret.used_by = named.collect();
+        secret.used_by = users.remove(&secret.name).unwrap_or_default();
     }
 }
 

@@ -146,6 +146,7 @@ impl CallerListing {
             let tokens = access.provider_accounts().last_tokens_of(&user).into_iter();
             let tokens = tokens.map(|token| (token, ServerCallerKind::Account));
             let keys = credentials.remove(&Some(user.name.clone())).unwrap_or_default();
+            let calls_only_with_keys = user.kind == UserKind::Program && !keys.is_empty();
             for (principal, kind) in tokens.chain(keys) {
                 for row in self.rows_of(principal, kind, Some(&user.name)) {
                     let is_same = |own: &&mut ServerCaller| {
@@ -156,6 +157,9 @@ impl CallerListing {
                         None => rows.push(row),
                     }
                 }
+            }
+            if calls_only_with_keys {
+                rows.retain(|row| row.kind != kind || !row.credentials.is_empty());
             }
             callers.extend(rows);
         }

@@ -9,7 +9,9 @@ use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_protocol::document::{PictureModels, SyncReport, SyncTarget};
 use troupe_protocol::routing::ModelState;
 use troupe_protocol::{
-    document::{Collection, CollectionList, CollectionName, CollectionPatch, RemoveCollectionQuery},
+    document::{
+        Collection, CollectionList, CollectionName, CollectionPatch, NewCollection, RemoveCollectionQuery,
+    },
     error::Code,
 };
 use utoipa::IntoParams;
@@ -17,8 +19,8 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(list_collections))
-        .routes(routes!(change_collection, remove_collection))
+        .routes(routes!(list_collections, create_collection))
+        .routes(routes!(show_collection, change_collection, remove_collection))
         .routes(routes!(show_sync_target, report_sync))
 }
 
@@ -30,6 +32,42 @@ async fn list_collections(State(state): State<ApiState>, caller: Caller) -> Json
     let mut collections = state.documents.list_collections(&caller.principal);
     owners::name_users_of_collections(&state, &mut collections);
     Json(CollectionList { collections })
+}
+
+/// Creates an empty collection that only the caller can read.
+#[utoipa::path(
+    post, path = "/api/v1/collections", tag = "documents", request_body = NewCollection, responses((status = 201, body = Collection))
+)]
+async fn create_collection(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiJson(new): ApiJson<NewCollection>,
+) -> ApiResult<(StatusCode, Json<Collection>)> {
+    state
+        .documents
+        .create_collection(&new.name, &caller.principal)
+        .await?;
+    Ok((StatusCode::CREATED, Json(visible(&state, &caller, &new.name)?)))
+}
+
+/// Returns a collection that the caller can search or manages.
+#[utoipa::path(
+    get, path = "/api/v1/collections/{name}", tag = "documents", params(("name" = String, Path)), responses((status = 200, body = Collection))
+)]
+async fn show_collection(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+) -> ApiResult<Json<Collection>> {
+    Ok(Json(visible(&state, &caller, &collection(&name)?)?))
+}
+
+fn visible(state: &ApiState, caller: &Caller, name: &CollectionName) -> ApiResult<Collection> {
+    let mut collections = state.documents.list_collections(&caller.principal).into_iter();
+    let found = collections.find(|collection| collection.name == *name);
+    let mut found = found.ok_or_else(|| troupe_documents::DocumentError::NoCollection(name.to_string()))?;
+    owners::name_users_of_collections(state, [&mut found]);
+    Ok(found)
 }
 
 /// Changes who can read and write a collection, or takes over that of a removed user.

@@ -104,6 +104,7 @@ pub async fn detail(state: &ApiState) -> Option<ServerDetail> {
         is_latest: true,
     };
     Some(ServerDetail {
+        masked_target: None,
         manifest: manifest.into(),
         operation: Operation {
             enabled: true,

@@ -48,7 +48,7 @@ const UPGRADE_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(routes!(list_catalogs))
-        .routes(routes!(add_catalog, remove_catalog))
+        .routes(routes!(show_catalog, add_catalog, remove_catalog))
         .routes(routes!(refresh_catalog))
         .routes(routes!(search_entries))
         .routes(routes!(show_entry))
@@ -72,6 +72,24 @@ async fn list_catalogs(State(state): State<ApiState>, caller: Caller) -> Json<Ve
         }
     }
     Json(catalogs)
+}
+
+/// Returns a catalogue.
+#[utoipa::path(
+    get, path = "/api/v1/catalogs/{name}", tag = "catalogs", params(("name" = String, Path)), responses((status = 200, body = Catalog))
+)]
+async fn show_catalog(
+    State(state): State<ApiState>,
+    ApiPath(name): ApiPath<String>,
+) -> ApiResult<Json<Catalog>> {
+    let catalog = state
+        .catalogs
+        .list()
+        .into_iter()
+        .find(|catalog| catalog.name.as_str() == name);
+    Ok(Json(catalog.ok_or_else(|| {
+        troupe_setup::kinds::ObjectError::not_found::<CatalogKind>(&name)
+    })?))
 }
 
 /// Reads a catalogue and adds it, or replaces the one of this name. The cluster reads the rest of a large registry in the background.

@@ -20,6 +20,7 @@ use utoipa::IntoParams;
 
 use super::descriptions::{prepare, prepare_change};
 use super::details::detail_of;
+use super::former::WorkingServers;
 use super::names::named;
 use super::server_accounts;
 use crate::delegation;
@@ -123,6 +124,7 @@ pub(super) async fn change_server(
     let accounts = server_accounts::count_at(&state, &name);
     let changes_sandbox = patch.sandbox.is_some();
     let shared_data = sharing::warning_on_shared_data(&state, name.as_str());
+    let working = WorkingServers::before_change(&state, Some(&name));
     let changed = if check.wait_ms > 0 && patch.names_command_or_url() {
         let wait = Duration::from_millis(check.wait_ms);
         state
@@ -133,6 +135,7 @@ pub(super) async fn change_server(
         state.registry.update(&name, patch).await.map_err(Into::into)
     };
     audited.ended(&changed);
+    working.remember(&state).await;
     let changed = changed?;
     let is_indexed_alike = before.as_ref().is_some_and(|before| {
         before.operation.enabled == changed.operation.enabled

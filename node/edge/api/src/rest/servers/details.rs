@@ -6,9 +6,11 @@ use troupe_edge::{ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_protocol::{
     access::Role,
     health::HealthStatus,
-    server::{Audience, ServerDetail, ServerName, ServerPage, ServerQuery, ServerSummary},
+    server::{Audience, ServerDetail, ServerName, ServerPage, ServerQuery, ServerSummary, Transport},
+    text::quoted,
 };
 use troupe_registry::RegistryError;
+use troupe_secrets::sensitive::without_credentials;
 use utoipa::{IntoParams, ToSchema};
 
 use super::names::shown;
@@ -124,6 +126,7 @@ pub(super) async fn detail_of(
             detail.refusals = state.viewer(&caller.principal).refusals(name, sandbox);
         }
         if Audience::of(&caller.principal) == Audience::Administrators {
+            detail.masked_target = detail.operation.transport.as_ref().map(masked_target);
             detail.package = entry
                 .as_ref()
                 .and_then(|entry| state.registry.installed_package(entry));
@@ -148,4 +151,26 @@ pub(super) async fn detail_of(
     Ok(detail.ok_or_else(|| RegistryError::NotFound {
         name: name.to_string(),
     })?)
+}
+
+/// The command line or URL as the audit log has it.
+fn masked_target(transport: &Transport) -> String {
+    let words = match transport {
+        Transport::Stdio { command, args, .. } => [std::slice::from_ref(command), args].concat(),
+        Transport::StreamableHttp { url, .. }
+        | Transport::Sse { url, .. }
+        | Transport::Grpc { url, .. }
+        | Transport::OpenApi { base_url: url, .. } => vec![url.clone()],
+    };
+    let masked = without_credentials("args", &words.into());
+    let masked = masked
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(|word| word.as_str());
+    if matches!(transport, Transport::Stdio { .. }) {
+        Vec::from_iter(masked.map(quoted)).join(" ")
+    } else {
+        masked.collect()
+    }
 }

@@ -11,6 +11,7 @@ use troupe_protocol::server::{ImportReport, ImportSource};
 use troupe_registry::ImportContext;
 
 use super::changes::ChangeQuery;
+use super::former::WorkingServers;
 use crate::state::ApiState;
 
 /// Imports servers from the configuration file of an MCP client, or from entries of an MCP registry. The report names the
@@ -39,6 +40,7 @@ pub(super) async fn import_servers(
     state.access.finish_removals().await?;
     let audited = state.auditing(&caller, "server.import", format);
     let by = &caller.principal;
+    let working = WorkingServers::before_change(&state, None);
     let report = if check.wait_ms > 0 {
         let wait = Duration::from_millis(check.wait_ms);
         state
@@ -53,6 +55,7 @@ pub(super) async fn import_servers(
             .map_err(Into::into)
     };
     audited.ended(&report);
+    working.remember(&state).await;
     note_index_change(IndexChange::Servers);
     Ok(Json(report?))
 }

@@ -6,13 +6,14 @@ pub mod catalogs;
 mod changes;
 pub(super) mod descriptions;
 mod details;
+pub(super) mod former;
 mod health;
 mod import;
 pub(super) mod logins;
 mod names;
 pub mod offers;
 pub mod placement;
-pub(super) mod server_accounts;
+pub(crate) mod server_accounts;
 pub(crate) mod tools;
 pub(crate) mod virtual_servers;
 
@@ -28,6 +29,7 @@ pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(routes!(details::list_servers, changes::register_server))
         .routes(routes!(import::import_servers))
+        .routes(routes!(former::show_former))
         .routes(routes!(health::test_server))
         .routes(routes!(health::probe_server))
         .routes(routes!(health::restart_server))

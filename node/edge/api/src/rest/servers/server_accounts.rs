@@ -1,5 +1,7 @@
 //! Personal accounts at servers. Their credentials are stored in the vault and never returned.
 
+mod values;
+
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -12,7 +14,6 @@ use troupe_connections::upstream::{AccountKey, CONNECT_TOOL, ConnectionOwner, On
 use troupe_edge::auth::{cookie, set_cookie};
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_identity::access::AccessError;
-use troupe_outbound::UpstreamError;
 use troupe_protocol::{
     access::{Role, SecretInfo, SecretName},
     api::Page,
@@ -20,8 +21,8 @@ use troupe_protocol::{
     health::HealthStatus,
     mcp::{ListKind, Profile},
     server::{
-        AccountLogin, AccountLoginStarted, AccountValue, AccountValues, Accounts, Audience, ServerAccount,
-        ServerEntry, ServerName, ServerSummary, Transport,
+        AccountLogin, AccountLoginStarted, AccountValue, Accounts, ServerAccount, ServerEntry, ServerName,
+        ServerSummary, Transport,
     },
     upstream::ServerLogin,
 };
@@ -43,13 +44,11 @@ const BROWSER_COOKIE: &str = "troupe_account_login";
 const LOGIN_AGE_S: u64 = 600;
 /// Timeout for the test of new credentials.
 const TRIAL_TIMEOUT: Duration = Duration::from_secs(30);
-/// Maximum length of a value, in characters.
-const VALUE_CHARS_MAX: usize = 16_384;
 
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(routes!(list_server_accounts))
-        .routes(routes!(put_server_account, remove_server_account))
+        .routes(routes!(values::put_server_account, remove_server_account))
         .routes(routes!(start_account_login))
 }
 
@@ -152,9 +151,27 @@ async fn list_server_accounts(
             Ok(login) => (shown.cannot_renew, shown.ends_at) = (login.cannot_renew, login.ends_at),
             Err(error) => shown.problem = Some(error.to_string()),
         }
+        if shown.is_connected {
+            values::test_if_untested(&state, &identity, &account, &mut shown).await;
+        } else if let Some(at) = disconnected_at(&state, &account) {
+            shown.problem = Some(format!(
+                "the account was disconnected at {at}, because server {} got another address or program; connect it again",
+                account.server
+            ));
+        }
         items.push(shown);
     }
     Ok(Json(Page::whole(items)))
+}
+
+fn disconnected_at(state: &ApiState, account: &AccountKey) -> Option<troupe_protocol::time::Timestamp> {
+    let is_own = |secret: &str| SecretName::new(secret).is_ok_and(|secret| account.owns(&secret));
+    let found = state
+        .registry
+        .soft_deleted()
+        .disconnected_at(&account.server, is_own);
+    // The status names unreadable records by itself.
+    found.unwrap_or_default()
 }
 
 /// Counts the tools of servers with personal accounts as the caller sees them. Health checks have no account, so their
@@ -211,114 +228,11 @@ fn describe(entry: &ServerEntry, account: &AccountKey, secrets: &[SecretInfo]) -
         connected_at: own.iter().map(|secret| secret.created_at).min(),
         renewed_at: own.iter().map(|secret| secret.updated_at).max(),
         cannot_renew: false,
+        is_untested: false,
+        is_rejected: false,
         ends_at: None,
         problem: None,
     }
-}
-
-/// Sets the credentials of an account, such as a token, and tests them at the server. Credentials are stored encrypted
-/// and never returned. Troupe deletes credentials that the server rejects.
-#[utoipa::path(
-    put, path = "/api/v1/accounts/{server}", tag = "accounts", params(("server" = ServerName, Path), AccountQuery),
-    request_body = AccountValues, responses((status = 200, body = ServerAccount))
-)]
-async fn put_server_account(
-    State(state): State<ApiState>,
-    caller: Caller,
-    ApiPath(name): ApiPath<String>,
-    ApiQuery(query): ApiQuery<AccountQuery>,
-    ApiJson(given): ApiJson<AccountValues>,
-) -> ApiResult<Json<ServerAccount>> {
-    let subject = subject(&state, &caller, &name, &query).await?;
-    let account = &subject.account;
-    let entry = &subject.entry;
-    let secrets = checked(account, entry, given)?;
-    let names: Vec<SecretName> = secrets.iter().map(|(name, _)| name.clone()).collect();
-    let named = state.naming_user(&caller, entry.name.as_str(), query.user.as_deref());
-    let audited = state.auditing(&caller, "account.connect", &named);
-    let kept = async {
-        let transport = entry.operation.transport.as_ref();
-        let mut batch = state.registry.soft_deleted().connecting(&entry.name, transport)?;
-        for (secret, value) in secrets {
-            batch.append(state.vault.seal(secret, value).await?);
-        }
-        state.store.write_whole(batch).await?;
-        state.vault.refresh().await;
-        // The account may be tried on another node.
-        state.store.show_everywhere().await;
-        ApiResult::Ok(())
-    };
-    let kept = kept.await;
-    audited.ended(&kept.as_ref().map_err(|error| error.problem().detail.clone()));
-    kept?;
-    let mut shown = describe(entry, account, &state.vault.list());
-    if shown.is_connected {
-        let timeout = state.work_deadline().remaining().min(TRIAL_TIMEOUT);
-        let tried = state.upstreams.try_account(account, timeout).await;
-        match tried {
-            Ok(()) => first_use(&state, &subject.identity, &entry.name).await,
-            Err(UpstreamError::NeedsAccount { .. }) => {
-                state.vault.remove_all(&names).await?;
-                shown = describe(entry, account, &state.vault.list());
-                shown.problem = Some(format!("server {} rejected the credentials", entry.name));
-            }
-            Err(error) => {
-                let error = state.upstreams.diagnostics().error_for(Audience::Others, error);
-                shown.problem = Some(error.to_string());
-            }
-        }
-    }
-    Ok(Json(shown))
-}
-
-fn checked(
-    account: &AccountKey,
-    entry: &ServerEntry,
-    given: AccountValues,
-) -> ApiResult<Vec<(SecretName, SecretString)>> {
-    let wrong =
-        |name: &str, detail: String| ApiError::new(Code::InvalidField, format!("`values.{name}` {detail}"));
-    let transport = entry.operation.transport.as_ref();
-    let names = transport.map(Transport::account_values).unwrap_or_default();
-    if given.values.is_empty() {
-        let detail = if names.is_empty() {
-            format!(
-                "server {} accepts no values for accounts; connect the account with an OAuth login",
-                entry.name
-            )
-        } else {
-            format!(
-                "`values` must not be empty; server {} requires: {}",
-                entry.name,
-                names.join(", ")
-            )
-        };
-        return Err(ApiError::new(Code::InvalidField, detail));
-    }
-    let mut secrets = Vec::with_capacity(given.values.len());
-    for (name, value) in given.values {
-        let shown: String = name.chars().take(80).collect();
-        if !names.contains(&name) {
-            let takes = if names.is_empty() {
-                "no values, but a login with OAuth".to_owned()
-            } else {
-                names.join(", ")
-            };
-            return Err(wrong(
-                &shown,
-                format!("is unknown; server {} accepts {takes}", entry.name),
-            ));
-        }
-        let chars = value.expose().chars().count();
-        if chars == 0 || chars > VALUE_CHARS_MAX {
-            let detail = format!("must be 1 to {VALUE_CHARS_MAX} characters long");
-            return Err(wrong(&shown, detail));
-        }
-        let secret = account.value(&name);
-        let secret = secret.map_err(|error| wrong(&shown, format!("is invalid: {error}")))?;
-        secrets.push((secret, SecretString::from(value.expose())));
-    }
-    Ok(secrets)
 }
 
 /// Lists the tools for a new account, so that the server is running at the first call.
@@ -416,6 +330,24 @@ pub fn count_at(state: &ApiState, server: &ServerName) -> u32 {
         .filter_map(|secret| account_of(secret.name.as_str()));
     let accounts: BTreeSet<_> = accounts.filter(|(_, at)| *at == server.as_str()).collect();
     u32::try_from(accounts.len()).unwrap_or(u32::MAX)
+}
+
+/// The servers at which the principal with this identity has an account.
+pub fn servers_of(state: &ApiState, identity: &str) -> Vec<ServerName> {
+    let secrets = state.vault.list();
+    let has_account = |server: &&ServerName| {
+        let account = AccountKey::new(identity, server);
+        account.is_some_and(|account| secrets.iter().any(|secret| account.owns(&secret.name)))
+    };
+    let view = state.registry.view();
+    let personal = view
+        .entries()
+        .filter(|entry| entry.operation.accounts == Accounts::Personal);
+    personal
+        .map(|entry| &entry.name)
+        .filter(has_account)
+        .cloned()
+        .collect()
 }
 
 /// Deletes the credentials of accounts that were disconnected, or whose key was revoked.

@@ -1,6 +1,6 @@
 //! Virtual servers: selected tools, resources and prompts of registered servers, combined at `/mcp/virtual/{name}`.
 
-use axum::{Json, extract::State};
+use axum::{Extension, Json, extract::State};
 use http::StatusCode;
 use troupe_edge::{ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_protocol::{
@@ -16,6 +16,7 @@ use troupe_store::RecordBatch;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::state::ApiState;
+use crate::status::findings::ChangeWarnings;
 
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
@@ -41,13 +42,25 @@ async fn list_virtual_servers(
     let viewer = state.viewer(&caller.principal);
     let shown = view
         .values()
-        .filter_map(|server| viewer.virtual_server(server.summary()));
+        .filter_map(|server| viewer.virtual_server(summary_of(&state, server)));
     let shown: Vec<VirtualSummary> = shown.collect();
     Json(Page::found(shown, &query, |server, search| {
         let has = |text: &str| text.to_lowercase().contains(&search.to_lowercase());
         let texts = [server.title.as_deref(), server.description.as_deref()];
         has(server.name.as_str()) || texts.into_iter().flatten().any(has)
     }))
+}
+
+/// The items of a missing server do not count.
+fn summary_of(state: &ApiState, server: &VirtualServer) -> VirtualSummary {
+    let registry = state.registry.view();
+    let mut offered = server.clone();
+    let items = &mut offered.definition.items;
+    items.retain(|item| item.server.is_builtin() || registry.entry(item.server.as_str()).is_some());
+    VirtualSummary {
+        servers: server.summary().servers,
+        ..offered.summary()
+    }
 }
 
 /// Returns a virtual server with its definition, and warnings about parts that do not match the current tools of its
@@ -67,7 +80,9 @@ async fn show_virtual_server(
         .virtual_endpoints()
         .describe_virtual(name.as_str())
         .await;
-    let detail = detail.ok_or(VirtualServerError::NotFound(name))?;
+    let found = detail.zip(state.virtual_servers.get(name.as_str()));
+    let (mut detail, server) = found.ok_or(VirtualServerError::NotFound(name))?;
+    detail.summary = summary_of(&state, &server);
     Ok(Json(state.viewer(&caller.principal).virtual_detail(detail)))
 }
 
@@ -82,14 +97,24 @@ async fn put_virtual_server(
     caller: Caller,
     ApiPath(name): ApiPath<String>,
     ApiJson(KnownFields(definition)): ApiJson<KnownFields<VirtualDefinition>>,
-) -> ApiResult<Json<VirtualDetail>> {
+) -> ApiResult<(Extension<ChangeWarnings>, Json<VirtualDetail>)> {
     let name = ServerName::new(&name)?;
+    let warnings = ChangeWarnings(Vec::from_iter(name_clash(&state, name.as_str())));
     state.access.finish_removals().await?;
     let audited = state.auditing(&caller, "virtual.put", name.as_str());
     let put = set_usable(&state, name.as_str(), &definition, &caller.principal.name).await;
     audited.ended(&put);
     let server = put?;
-    Ok(Json(state.gateway.virtual_endpoints().detail_of(&server).await))
+    let detail = state.gateway.virtual_endpoints().detail_of(&server).await;
+    Ok((Extension(warnings), Json(detail)))
+}
+
+/// What follows if a new virtual server takes the name of a server.
+pub(crate) fn name_clash(state: &ApiState, name: &str) -> Option<String> {
+    let is_clash = state.virtual_servers.get(name).is_none() && state.registry.view().entry(name).is_some();
+    is_clash.then(|| {
+        format!("a server is named {name} too, so a rule, limit or key with that name can mean either")
+    })
 }
 
 /// Sets a virtual server, unless the tools of its servers show that an item could never be used.

@@ -23,7 +23,8 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 pub use folder::folder_child;
 
 use super::access::guards;
-use super::servers::descriptions;
+use super::consequences;
+use super::servers::{descriptions, former::WorkingServers};
 use crate::state::ApiState;
 use troupe_edge::extract::DocumentJson;
 use troupe_edge::{ApiError, ApiResult, Caller};
@@ -237,6 +238,7 @@ async fn apply_once(
     let sends_secrets = !request.dry_run && !request.strict;
     let mut plan = Box::pin(make_plan(state, request, by, sends_secrets)).await?;
     if request.dry_run {
+        plan.report.consequences = Box::pin(consequences::of_plan(state, by, &plan)).await?;
         return Ok(plan.report);
     }
     check(&plan.report)?;
@@ -253,7 +255,9 @@ async fn apply_once(
         }
     }
     let held = state.guards.held();
+    let working = WorkingServers::before_change(state, None);
     state.setups.commit(&mut plan).await?;
+    working.remember(state).await;
     guards::note_released_tools(state, held);
     for (table, index_change) in [
         ("servers", IndexChange::Servers),
@@ -282,7 +286,7 @@ async fn audit(state: &ApiState, plan: &ApplyPlan, source: &str, by: &Principal)
                 "virtual_servers" => ["virtual.put", "virtual.put", "virtual.remove"],
                 "groups" => ["group.put", "group.put", "group.remove"],
                 "users" => ["user.create", "user.change", "user.remove"],
-                "rules" => ["access.add", "access.add", "access.remove"],
+                "rules" => ["access.add", "access.change", "access.remove"],
                 "limits" => ["limit.set", "limit.set", "limit.remove"],
                 "guards" => ["guard.set", "guard.set", "guard.remove"],
                 _ => [

@@ -16,6 +16,7 @@ impl DirectoryDraft {
             owns: Some(wanted.owns.clone()),
             audits: Some(wanted.audits),
             plans: Some(wanted.plans),
+            ..NewGroup::default()
         };
         let group = self.state.directory().group(&new, by, clock::now())?;
         if self.state.directory().groups.get(name) != Some(&group) {

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use secrecy::SecretString;
 use troupe_outbound::UpstreamError;
-use troupe_protocol::access::Principal;
+use troupe_protocol::access::{Principal, SecretName};
 use troupe_protocol::mcp::Descriptor;
 use troupe_protocol::mcp::ListKind;
 use troupe_protocol::server::ServerName;
@@ -111,15 +112,21 @@ impl UpstreamsHandle {
     /// # Errors
     /// As [`get`](UpstreamsHandle::get); [`UpstreamError::NeedsAccount`] if the server rejects the credentials.
     #[boxed_future]
-    pub async fn try_account(&self, account: &AccountKey, timeout: Duration) -> Result<(), UpstreamError> {
+    pub async fn try_account(
+        &self,
+        account: &AccountKey,
+        given: Vec<(SecretName, SecretString)>,
+        timeout: Duration,
+    ) -> Result<(), UpstreamError> {
         let connection_pool = &self.connection_pool;
         let server = &account.server;
         let registered = connection_pool.servers.find(server);
         let transport = registered.and_then(|registered| registered.transport);
         let transport = transport.ok_or_else(|| UpstreamError::NoTransport(server.clone()))?;
-        let (secrets, bearers) = connection_pool.credentials_of(Some(account));
+        let (_, bearers) = connection_pool.credentials_of(Some(account));
+        let secrets = connection_pool.secrets_with(account, given);
         let trial = self.tester().try_out_with(
-            (&*secrets, &*bearers),
+            (&secrets, &*bearers),
             server,
             &transport,
             connection_pool.servers.connect_options(server),

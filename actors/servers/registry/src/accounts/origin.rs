@@ -110,6 +110,19 @@ pub fn without_version(word: &str) -> String {
     pinned.or(tagged).map_or(word, |(name, _)| name).to_owned()
 }
 
+/// Whether a change gives a server an origin for which its accounts were not given. False for an invalid change.
+pub fn changes_account_origin(
+    server: &troupe_protocol::server::ServerEntry,
+    patch: &troupe_protocol::server::ServerPatch,
+) -> bool {
+    let present = server.operation.transport.as_ref();
+    let Ok(Some(draft)) = crate::draft::patched_transport(&server.name, present, patch) else {
+        return false;
+    };
+    let changed = crate::draft::seal::seal(&server.name, draft, None);
+    changed.is_ok_and(|changed| account_origin(Some(&changed.transport)) != account_origin(present))
+}
+
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeMap;
