@@ -1,7 +1,7 @@
 // A virtual server while it is being edited: as a form has it, as the API takes it, and what is wrong with it. Pure.
 import { SERVER_NAME, SERVER_NAME_RULE } from "../import/name";
 import { type Field, fieldOf, initialValue, issuesOf } from "../schema/field";
-import type { VirtualDefinition, VirtualDetail, VirtualItem, VirtualKind } from "../types";
+import type { VirtualDefinition, VirtualItem, VirtualKind } from "../types";
 
 /** What a server itself says of a thing. */
 export type Own = { title: string | null; description: string; schema: unknown };
@@ -85,13 +85,6 @@ export function chosen(draft: Draft, kind: VirtualKind, server: string, name: st
 
 export function isEverything(item: VirtualItem): boolean {
   return item.name === WHOLE && item.kind === undefined;
-}
-
-/** The node counts all items, but a missing server offers nothing. */
-export function countsWithout({ definition }: VirtualDetail, missing: readonly string[]) {
-  const offered = definition.items.filter(({ server }) => !missing.includes(server));
-  const count = (...kinds: VirtualKind[]) => offered.filter((item) => isEverything(item) || kinds.includes(item.kind ?? "tool")).length;
-  return { tools_count: count("tool"), resources_count: count("resource", "resource_template"), prompts_count: count("prompt") };
 }
 
 export function exposedName(item: { name: string; as?: string | null }): string {

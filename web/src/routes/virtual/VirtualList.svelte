@@ -3,12 +3,10 @@
   import Layers from "@lucide/svelte/icons/layers";
   import Plus from "@lucide/svelte/icons/plus";
   import { push } from "svelte-spa-router";
-  import { missingNames } from "$lib/changes/missing.svelte";
   import { count, moment, plural } from "$lib/format";
   import { followed } from "$lib/polled.svelte";
   import { session } from "$lib/session.svelte";
   import { connectHref, endpointOf, virtualServers } from "$lib/virtual/api";
-  import { countsWithout } from "$lib/virtual/draft";
   import Copy from "../../components/Copy.svelte";
   import Empty from "../../components/Empty.svelte";
   import Managed from "../../components/Managed.svelte";
@@ -23,11 +21,6 @@
   const mayEdit = $derived(session.may("admin"));
   let search = $state("");
   let removing = $state<string | null>(null);
-
-  const missingIn = (name: string) => missingNames("virtual_servers", name);
-  /** One text, so that the definitions are read again only if it changes. Only administrators can read them. */
-  const incomplete = $derived(mayEdit ? (list.data?.items ?? []).flatMap(({ name }) => (missingIn(name).length > 0 ? name : [])).join(" ") : "");
-  const details = followed((signal) => Promise.all(incomplete.split(" ").filter(Boolean).map((name) => virtualServers.detail(name, { signal }))));
 
   const found = $derived.by(() => {
     const words = search.trim().toLowerCase();
@@ -71,8 +64,6 @@
       </thead>
       <tbody>
         {#each found as server (server.name)}
-          {const detail = $derived(details.data?.find(({ name }) => name === server.name))}
-          {const counts = $derived(detail ? countsWithout(detail, missingIn(server.name)) : server)}
           <tr>
             <td class="w-full max-w-0 min-w-40 lg:w-[35%]">
               <span class="flex items-center gap-2"><a href="#{address(server.name)}" class="hover:text-accent grow truncate font-medium">{server.title || server.name}</a><Managed table="virtual_servers" name={server.name} /></span>
@@ -82,9 +73,9 @@
             <td class="hidden max-w-80 lg:table-cell">
               <span class="flex items-center gap-1"><code class="text-muted truncate font-mono text-xs" title={endpointOf(server)}>{server.path}</code><Copy text={endpointOf(server)} label="Copy the address of {server.name}" /></span>
             </td>
-            <td class="num">{count(counts.tools_count)}</td>
-            <td class="num hidden sm:table-cell">{count(counts.resources_count)}</td>
-            <td class="num hidden sm:table-cell">{count(counts.prompts_count)}</td>
+            <td class="num">{count(server.tools_count)}</td>
+            <td class="num hidden sm:table-cell">{count(server.resources_count)}</td>
+            <td class="num hidden sm:table-cell">{count(server.prompts_count)}</td>
             <td class="text-muted hidden max-w-56 truncate text-xs xl:table-cell" title={server.servers.join(", ")}>{server.servers.join(", ")}</td>
             <td class="num text-muted hidden whitespace-nowrap md:table-cell">{moment(server.updated_at)}</td>
             <td class="w-10">

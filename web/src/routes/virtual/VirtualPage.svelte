@@ -1,7 +1,6 @@
 <script lang="ts">
   import { push } from "svelte-spa-router";
   import { ProblemError } from "$lib/api";
-  import { missingNames } from "$lib/changes/missing.svelte";
   import { ofEndpoint } from "$lib/offers";
   import { poll } from "$lib/poll";
   import { FOLLOW_MS } from "$lib/polled.svelte";
@@ -9,7 +8,6 @@
   import { session } from "$lib/session.svelte";
   import type { VirtualDetail, VirtualSummary } from "$lib/types";
   import { connectHref, virtualServers } from "$lib/virtual/api";
-  import { countsWithout } from "$lib/virtual/draft";
   import Managed from "../../components/Managed.svelte";
   import MissingNames from "../../components/MissingNames.svelte";
   import PageFrame from "../../components/PageFrame.svelte";
@@ -27,17 +25,13 @@
   /** Of its own, so that reading the server again keeps the source. */
   const address = $derived(server.data?.path);
   const source = $derived(address ? ofEndpoint(address) : null);
-  const shown = $derived.by(() => {
-    const missing = missingNames("virtual_servers", name);
-    return server.data && "definition" in server.data && missing.length > 0 ? { ...server.data, ...countsWithout(server.data, missing) } : server.data;
-  });
   let removing = $state(false);
 
   const base = $derived(`/registry/virtual/${encodeURIComponent(name)}`);
   const tabs = $derived([
     { text: "Overview", href: base, exact: true },
     ...(["tools", "resources", "prompts"] as const).flatMap((kind) => {
-      const count = shown?.[`${kind}_count`] ?? 0;
+      const count = server.data?.[`${kind}_count`] ?? 0;
       return count > 0 || tab === kind ? [{ text: kind[0]!.toUpperCase() + kind.slice(1), href: `${base}/${kind}`, count }] : [];
     }),
   ]);
@@ -76,12 +70,12 @@
       </div>
     {/if}
   {/snippet}
-  {#if !shown || !source}
+  {#if !server.data || !source}
     <Pending error={server.error} what="virtual server" again={read} />
   {:else if tab === "tools" || tab === "resources" || tab === "prompts"}
     {#key `${name}/${tab}`}<TryList {name} kind={tab} {source} />{/key}
   {:else}
-    <VirtualOverview server={shown} />
+    <VirtualOverview server={server.data} />
   {/if}
 </PageFrame>
 
