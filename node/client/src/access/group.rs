@@ -40,22 +40,22 @@ pub enum GroupCommand {
         ///
         /// Keys that are restricted to some servers or tools get no rights of owners or auditors. Ownership ends when the
         /// server is removed.
-        #[arg(long, value_name = "SERVER")]
+        #[arg(long, value_name = "SERVER", help_heading = "Rights of the members")]
         owns: Vec<String>,
         /// Remove all servers of --owns from the group.
-        #[arg(long, conflicts_with = "owns")]
+        #[arg(long, conflicts_with = "owns", help_heading = "Rights of the members")]
         no_owns: bool,
         /// Let the members read the audit log, the call records and the access rules.
-        #[arg(long)]
+        #[arg(long, help_heading = "Rights of the members")]
         audits: bool,
         /// Take --audits back.
-        #[arg(long, conflicts_with = "audits")]
+        #[arg(long, conflicts_with = "audits", help_heading = "Rights of the members")]
         no_audits: bool,
         /// Let the members run `troupe export` and `troupe apply --dry-run`.
-        #[arg(long)]
+        #[arg(long, help_heading = "Rights of the members")]
         plans: bool,
         /// Take --plans back.
-        #[arg(long, conflicts_with = "plans")]
+        #[arg(long, conflicts_with = "plans", help_heading = "Rights of the members")]
         no_plans: bool,
         #[command(flatten)]
         change: ChangeArgs,

@@ -404,19 +404,17 @@ async fn store(
 ) -> Result<(), CliError> {
     let preview = ChangePreview::of(client, &AccessChange::Add(rule.clone()), change, output).await?;
     if preview.is_confirmed()? {
-        let write = client.change(Method::POST, &["access", "rules"]);
-        let written = match preview.existing_rule() {
-            Some(id) => {
-                write
-                    .merge(
-                        &["access", "rules", &id.to_string()],
-                        async |_: Option<&AccessRule>| Ok(rule),
-                    )
-                    .await?
-            }
-            None => write.send(rule).await?.map(|added| (None, added)),
-        };
-        let (before, after) = written.unwrap_or_default();
+        let mut before: Option<AccessRule> = None;
+        if let Some(id) = preview.existing_rule() {
+            before = Some(user::read(
+                client.get(&["access", "rules", &id.to_string()], &[]).await?,
+            )?);
+        }
+        let after = client
+            .change(Method::POST, &["access", "rules"])
+            .send(rule)
+            .await?
+            .unwrap_or_default();
         output.show(after, |after: AccessRule| {
             let done = match before {
                 None => "added",

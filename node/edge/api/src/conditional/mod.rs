@@ -14,7 +14,7 @@ use axum::{
     middleware::Next,
     response::{IntoResponse, Response},
 };
-use http::{HeaderMap, HeaderName, HeaderValue, header, request::Parts};
+use http::{HeaderMap, HeaderName, HeaderValue, Method, header, request::Parts};
 use serde_json::Value;
 use troupe_edge::{ApiError, ApiResult, Caller};
 use troupe_policy::audit::RequestPreconditions;
@@ -134,6 +134,10 @@ async fn change(
             .or(fields["model"].as_str())
             .map(str::to_owned);
         body = Body::from(bytes);
+        if parts.method == Method::POST && object.name.is_none() && conditions.if_match.is_some() {
+            let detail = "with If-Match, `name` must name the object; for a rule, its ID does too";
+            return Err(ApiError::new(Code::InvalidField, detail));
+        }
     }
     // The caller may have read from a node that was ahead of this one.
     state.store.linearize(state.work_deadline()).await?;
