@@ -163,6 +163,9 @@ async fn answer(
 ) -> Response {
     let authorization = headers.get("authorization").and_then(|value| value.to_str().ok());
     let token = authorization.and_then(|value| value.strip_prefix("Bearer "));
+    if token == Some("blocked") {
+        return StatusCode::FORBIDDEN.into_response();
+    }
     let person = token.and_then(|token| service.person(&["access", "personal"], token));
     let Some(person) = person else {
         let metadata = format!("{}/.well-known/oauth-protected-resource/mcp", service.origin);

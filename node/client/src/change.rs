@@ -205,6 +205,12 @@ impl<'a> Change<'a> {
             return Ok(true);
         };
         if args.dry_run {
+            if matches!(self.method, Method::DELETE | Method::PATCH)
+                && let Err(CliError::Problem(problem)) = self.client.get(self.path, &[]).await
+                && problem.status == 404
+            {
+                return Err(CliError::Problem(problem));
+            }
             let consequences = self.consequences(body, None).await?;
             output.note("dry run, nothing is changed:");
             output.show(json!(consequences), |consequences: Consequences| {

@@ -377,6 +377,13 @@ async fn an_account_says_that_it_is_untested_or_why_it_was_disconnected() {
     let account = async || ada.get("/api/v1/accounts").await.ok()["items"][0].take();
     assert!(account().await["is_untested"].is_null());
 
+    // The server answers this one with 403, and not with 401.
+    let blocked = json!({ "values": { "token": "blocked" } });
+    let refused = ada.put("/api/v1/accounts/tracker", &blocked).await.ok();
+    assert_eq!(refused["is_rejected"], true, "{refused}");
+    let issues = ada.post(CALL, &json!({ "arguments": {} })).await.ok();
+    assert!(issues.to_string().contains("assigned to ada"), "{issues}");
+
     // Nothing listens there.
     let moving = [
         "server",

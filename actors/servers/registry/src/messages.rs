@@ -67,6 +67,11 @@ pub enum RegistryMessage {
         /// Where the entry goes.
         reply: RegistryReply<Arc<ServerEntry>>,
     },
+    CheckUpdate {
+        name: ServerName,
+        patch: Box<ServerPatch>,
+        reply: RegistryReply<()>,
+    },
     Install {
         installation: Box<Installation>,
         reply: RegistryReply<Arc<ServerEntry>>,
@@ -321,6 +326,19 @@ impl RegistryHandle {
         let patch = Box::new(patch);
         self.ask(
             |reply| RegistryMessage::Update { name, patch, reply },
+            CHANGE_TIMEOUT,
+        )
+        .await
+    }
+
+    /// Changes nothing.
+    ///
+    /// # Errors
+    /// The refusal that [`Self::update`] would give.
+    pub async fn check_update(&self, name: ServerName, patch: ServerPatch) -> Result<(), RegistryError> {
+        let patch = Box::new(patch);
+        self.ask(
+            |reply| RegistryMessage::CheckUpdate { name, patch, reply },
             CHANGE_TIMEOUT,
         )
         .await

@@ -101,6 +101,12 @@ impl Actor for RegistryActor {
             RegistryMessage::Register { new, owner, reply } => reply.send(self.register(*new, owner).await),
             RegistryMessage::Install { installation, reply } => reply.send(self.install(&installation).await),
             RegistryMessage::Update { name, patch, reply } => reply.send(self.update(&name, *patch).await),
+            RegistryMessage::CheckUpdate { name, patch, reply } => {
+                let planned = plan_update(&self.state, &name, &patch, &*self.sealer);
+                reply.send(planned.and_then(|planned| {
+                    server_data::check_new_secrets(&planned.change.puts, &planned.secrets)
+                }));
+            }
             RegistryMessage::TakeBack { way_back, reply } => reply.send(self.take_back(&way_back).await),
             RegistryMessage::Restart { name, reply } => reply.send(self.restart(&name).await),
             RegistryMessage::Migrate {
@@ -167,6 +173,20 @@ struct PlannedChange {
     secrets: Secrets,
 }
 
+fn plan_update(
+    state: &RegistryState,
+    name: &ServerName,
+    patch: &ServerPatch,
+    sealer: &dyn SecretSealer,
+) -> Result<PlannedChange, RegistryError> {
+    let record = state.get(name)?;
+    let draft = draft::patched_transport(name, record.operation.transport.as_ref(), patch)?;
+    let (transport, secrets) = split(name, draft, Some(record.revision + 1))?;
+    seal::check_references(transport.as_ref(), sealer)?;
+    let change = state.update(name, patch, transport, clock::now())?;
+    Ok(PlannedChange { change, secrets })
+}
+
 impl RegistryActor {
     async fn register(&mut self, new: NewServer, owner: String) -> Result<Arc<ServerEntry>, RegistryError> {
         let document = draft::description_in(new.openapi.as_ref(), new.grpc.as_ref());
@@ -199,14 +219,10 @@ impl RegistryActor {
         let mut before = None;
         let changed = self
             .change(document.map(|text| (name.clone(), text)), |state| {
-                let record = state.get(name)?;
-                before = digest_of(record);
-                let draft = draft::patched_transport(name, record.operation.transport.as_ref(), &patch)?;
-                let (transport, secrets) = split(name, draft, Some(record.revision + 1))?;
-                seal::check_references(transport.as_ref(), &*sealer)?;
-                let mut change = state.update(name, &patch, transport, clock::now())?;
-                package_change::record_in(&mut change, state, &store);
-                Ok(PlannedChange { change, secrets })
+                before = digest_of(state.get(name)?);
+                let mut planned = plan_update(state, name, &patch, &*sealer)?;
+                package_change::record_in(&mut planned.change, state, &store);
+                Ok(planned)
             })
             .await;
         // Others are not touched: another node may be writing the document of a change of its own.

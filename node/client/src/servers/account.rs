@@ -108,7 +108,7 @@ async fn connect(client: &Client, args: ConnectArgs, output: Output) -> Result<E
             Some(problem) if account.is_connected && account.is_rejected => problem,
             Some(problem) if account.is_connected => {
                 format!(
-                    "the values are stored as untested, because the test of the account failed: {problem}"
+                    "the values are stored as untested, in place of any former ones, because the test of the account failed: {problem}"
                 )
             }
             Some(problem) => format!("the account at {server} is not connected: {problem}"),

@@ -341,6 +341,12 @@ async fn people_are_refused_while_a_command_keeps_data_beside_its_script_or_in_i
 #[tokio::test]
 async fn people_are_refused_once_a_command_writes_to_a_fixed_path_but_not_to_one_that_a_call_names() {
     let home = folder_on_disk();
+    // More than the node looks at, as in any developer's home.
+    for number in 0..21_000 {
+        fs::File::create(home.path().join(number.to_string())).unwrap();
+    }
+    let own = home.path().join(".local/share/desk");
+    fs::create_dir_all(&own).unwrap();
     let node = NodeOptions::default().environment("HOME", home.path().to_str().unwrap());
     let node = node.start().await;
     let ada = Person::add(&node, "ada").await.api;
@@ -355,6 +361,10 @@ async fn people_are_refused_once_a_command_writes_to_a_fixed_path_but_not_to_one
         node.add_server("desk", &["python3".to_owned(), script]).await;
         let export = exports.path().join("export").display().to_string();
         call(&ada, "write", &export).await.unwrap();
+        // This binds the first process to its node, which must not end the watch.
+        call(&node.api, "write", own.join("kept").to_str().unwrap())
+            .await
+            .unwrap();
         assert_eq!(call(&bob, "read", "kept").await.unwrap(), "nothing");
 
         // Files of the last milliseconds would count as changed by the next call.

@@ -77,6 +77,55 @@ async fn a_removal_names_what_depends_on_the_server_and_lists_mark_it_afterwards
         let mark = format!("{object} names shop, which does not exist");
         assert_has(&printed(&node, &format!("{list} list")).await, &[&mark]);
     }
+    let added = printed(&node, &format!("server add shop -- python3 {}", super::REACHING)).await;
+    assert_has(
+        &added,
+        &["the virtual server desk offers parts of shop, so its callers can use them"],
+    );
+}
+
+#[tokio::test]
+async fn a_dry_run_names_lost_rights_and_files_and_fails_where_the_change_would() {
+    let node = Node::start().await;
+    add_dependents(&node).await;
+    add_user(&node, "olga", "operator").await;
+    for line in [
+        "group add owners --owns shop",
+        "group join owners ada",
+        "group add auditors --audits",
+    ] {
+        printed(&node, line).await;
+    }
+    for (line, said) in [
+        ("group leave owners ada", "user:ada loses the ownership of shop"),
+        ("group remove owners", "user:ada loses the ownership of shop"),
+        (
+            "group join auditors olga",
+            "user:olga gains the rights of an auditor",
+        ),
+        ("user role olga user", "user:olga loses the role operator"),
+        (
+            "server remove shop",
+            "the files of its people, are deleted after seven days",
+        ),
+        ("server remove shop", "the part of shop in virtual/desk"),
+        (
+            "server set shop --sharing shared",
+            "all people then share one process",
+        ),
+        ("key revoke kiosk", "nothing is changed"),
+    ] {
+        assert_has(&printed(&node, &format!("{line} --dry-run")).await, &[said]);
+    }
+    assert_has(&printed(&node, "key list").await, &["kiosk"]);
+    for line in [
+        "server set shop --replicas 3",
+        "server remove nothing",
+        "user remove nothing",
+    ] {
+        let words = Vec::from_iter(line.split(' ').chain(["--dry-run"]));
+        assert_eq!(node.cli(&words).await.code, Some(1), "{line}");
+    }
 }
 
 #[tokio::test]

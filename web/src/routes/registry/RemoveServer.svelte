@@ -8,5 +8,5 @@
 
 <ConfirmChange title="Remove {name}" action="Remove" typed={name} request={{ method: "DELETE", path: path`/servers/${name}` }} isGuarded done="{name} removed" ondone={onremoved} {onclose}>
   <Managed table="servers" {name} warns />
-  <p>Running calls fail. Troupe deletes all versions of the server's settings, and all secrets that only this server uses.</p>
+  <p>Running calls fail. Troupe deletes all versions of the server's settings, and the values of its variables and headers. Named secrets stay.</p>
 </ConfirmChange>

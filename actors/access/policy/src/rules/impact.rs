@@ -427,7 +427,16 @@ fn describe(examples: &[CallClass<'_>], share_of: impl Fn(usize) -> ChangedShare
             _ if with.contains(&OTHER_TOOL) || (with.contains(&WHOLE) && !without.contains(&WHOLE)) => {
                 parts.push(format!("all tools except {}", without.join(" and ")))
             }
-            _ => parts.push(with.join(", ")),
+            _ => {
+                let named = with.iter().map(|name| {
+                    if *name == WHOLE {
+                        "the tools of a whole server"
+                    } else {
+                        name
+                    }
+                });
+                parts.push(Vec::from_iter(named).join(", "));
+            }
         }
         parts.join(", ")
     };

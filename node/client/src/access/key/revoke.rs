@@ -39,6 +39,9 @@ pub struct RevokeArgs {
     /// Do not ask before other keys are revoked. Without it and without a terminal, --descendants only lists.
     #[arg(long, short = 'y')]
     yes: bool,
+    /// Show the consequences, and change nothing.
+    #[arg(long)]
+    dry_run: bool,
 }
 
 pub(super) async fn run(client: &Client, args: RevokeArgs, output: Output) -> Result<(), CliError> {
@@ -47,15 +50,18 @@ pub(super) async fn run(client: &Client, args: RevokeArgs, output: Output) -> Re
     let id = find(&all_keys(client).await?, key)?;
     if !args.descendants {
         let change = ChangeArgs {
-            dry_run: false,
+            dry_run: args.dry_run,
             yes: args.yes,
         };
         let path = ["keys", id.as_str()];
-        client
+        if !client
             .change(Method::DELETE, &path)
             .previewed(change, output)
             .is_confirmed(&Value::Null)
-            .await?;
+            .await?
+        {
+            return Ok(());
+        }
         let is_decided =
             args.keep_descendants || args.yes || confirm_own_descendants(client, &id, output).await?;
         let choice = is_decided.then(|| ("keep_descendants", args.keep_descendants.to_string()));
@@ -77,11 +83,11 @@ pub(super) async fn run(client: &Client, args: RevokeArgs, output: Output) -> Re
             )));
         }
     }
-    if !args.yes {
+    if !args.yes || args.dry_run {
         let plan = send(client, &request).await?;
         let is_empty = plan["revoked"].as_array().is_some_and(Vec::is_empty);
         output.show(plan, |plan| describe(plan, "to revoke"))?;
-        if is_empty {
+        if is_empty || args.dry_run {
             return Ok(());
         }
         if !has_terminal() {

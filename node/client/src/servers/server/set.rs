@@ -273,7 +273,6 @@ pub async fn run(
     let tools = patch.tool_timeouts_ms.keys();
     let tools = tools.chain(patch.tool_answer_within_ms.keys()).cloned().collect();
     unknown_names::warn_of_tools(client, &name, tools, output).await;
-    note_other_home(client, &name, &patch, output).await?;
     super::placement::warn_of_left_files(client, &name, &patch, output).await?;
     let before = client.get(&["servers", &name], &[]).await?;
     let was_failing = read_report(&before["health"])?.has_failed();
@@ -312,27 +311,31 @@ pub async fn run(
             output.note(&format!("the change is saved, although {name} does not start; `troupe server revert {name}` goes back to what worked"));
         }
     }
-    // A changed command may name a path, which binds the server.
     if patch.command.is_some() || patch.args.is_some() || !patch.env.is_empty() {
-        let detail = client.get(&["servers", &name], &[]).await.unwrap_or_default();
-        for note in super::placement::note(&detail)
-            .into_iter()
-            .chain(super::installed::package_note(&detail))
-        {
-            output.note(&format!("{name}: {note}"));
-        }
-        let is_of_tool = |variable: &String| {
-            ["NPM_", "UV_"]
-                .iter()
-                .any(|start| variable.to_uppercase().starts_with(start))
-        };
-        if !detail["package"].is_null() && patch.env.keys().any(is_of_tool) {
-            output.note(&format!(
-                "the installed versions stay; to resolve them with the new variables, run `troupe catalog upgrade {name} --libraries`"
-            ));
-        }
+        note_changed_command(client, &name, &patch, output).await;
     }
     ended
+}
+
+/// A changed command may name a path, which binds the server.
+async fn note_changed_command(client: &Client, name: &str, patch: &ServerPatch, output: Output) {
+    let detail = client.get(&["servers", name], &[]).await.unwrap_or_default();
+    for note in super::placement::note(&detail)
+        .into_iter()
+        .chain(super::installed::package_note(&detail))
+    {
+        output.note(&format!("{name}: {note}"));
+    }
+    let is_of_tool = |variable: &String| {
+        ["NPM_", "UV_"]
+            .iter()
+            .any(|start| variable.to_uppercase().starts_with(start))
+    };
+    if !detail["package"].is_null() && patch.env.keys().any(is_of_tool) {
+        output.note(&format!(
+                "the installed versions stay; to resolve them with the new variables, run `troupe catalog upgrade {name} --libraries`"
+            ));
+    }
 }
 
 /// The node checks a new command or URL, because only the node can bring back the secrets of the former one.
@@ -354,40 +357,6 @@ pub(super) async fn send_patch(
     );
     let request = async { Ok(change.send(patch).await?.unwrap_or_default()) };
     print_progress_during(client, name, request, output).await
-}
-
-/// Warns of a change with which a sandboxed server no longer answers from its private home folder.
-async fn note_other_home(
-    client: &Client,
-    name: &str,
-    patch: &ServerPatch,
-    output: Output,
-) -> Result<(), CliError> {
-    let leaves_sandbox = patch
-        .sandbox
-        .as_ref()
-        .is_some_and(|change| change.enabled == Some(false));
-    if !leaves_sandbox && patch.stateless != Some(true) && patch.sharing.is_none() {
-        return Ok(());
-    }
-    let operation = client.get(&["servers", name], &[]).await?["operation"].take();
-    if operation["sandbox"].is_null() || operation["stateless"] == true {
-        return Ok(());
-    }
-    let is_shared = operation["sharing"].is_null();
-    if leaves_sandbox
-        || patch
-            .sharing
-            .is_some_and(|sharing| sharing.is_shared() != is_shared)
-    {
-        output.note(
-            "warning: the server will no longer answer from the files in its present home folder; they are kept, and it \
-             uses them again if you undo this change",
-        );
-    } else if patch.stateless == Some(true) {
-        output.note("warning: the private home folder of a stateless server is neither copied nor moved with the server");
-    }
-    Ok(())
 }
 
 /// Warns of a name or label that no node has.

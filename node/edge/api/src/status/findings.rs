@@ -18,6 +18,7 @@ use troupe_protocol::{
     },
     text::shortened,
 };
+use troupe_registry::RegistryView;
 use troupe_setup::{Finding, Findings};
 
 use super::confinement;
@@ -103,6 +104,7 @@ pub(crate) async fn name_new(State(state): State<ApiState>, request: Request, ne
         Some(caller) => current(&state, &caller.principal).await,
         None => None,
     };
+    let former_servers = state.registry.view();
     let mut unconsented = Vec::new();
     if before.is_some() {
         unconsented = confinement::warnings(&state).await;
@@ -117,6 +119,7 @@ pub(crate) async fn name_new(State(state): State<ApiState>, request: Request, ne
         let is_new = |warning: &Warning| unconsented.iter().all(|known| known.subject != warning.subject);
         let refusing = confinement::warnings(&state).await.into_iter().filter(is_new);
         texts.extend(refusing.map(|warning| warning.text));
+        texts.extend(offers_of_new_servers(&state, &former_servers));
         let new = after.iter().filter(|(key, _)| !before.contains_key(*key));
         let mut new = by_severity(new.map(|(_, finding)| finding));
         // The body has the warnings about the items.
@@ -140,6 +143,23 @@ pub(crate) async fn name_new(State(state): State<ApiState>, request: Request, ne
         response.headers_mut().insert(WARNING_HEADER, value);
     }
     response
+}
+
+/// A virtual server keeps the items of a removed server, so its callers reach the next server of that name.
+fn offers_of_new_servers(state: &ApiState, former: &RegistryView) -> Vec<String> {
+    let present = state.registry.view();
+    let mut texts = Vec::new();
+    for offering in state.virtual_servers.view().values() {
+        let mut new = offering.servers();
+        new.retain(|server| {
+            former.entry(server.as_str()).is_none() && present.entry(server.as_str()).is_some()
+        });
+        let name = &offering.name;
+        texts.extend(new.iter().map(|server| {
+            format!("the virtual server {name} offers parts of {server}, so its callers can use them")
+        }));
+    }
+    texts
 }
 
 async fn current(state: &ApiState, principal: &Principal) -> Option<Arc<Findings>> {

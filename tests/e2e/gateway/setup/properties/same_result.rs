@@ -114,6 +114,9 @@ impl Watched {
                 // Sealed by a command, and kept by a file.
                 if text_of(&change["field"]).ends_with("env.TZ") {
                     *change = json!("env.TZ");
+                } else if change["field"] == "id" {
+                    // Each cluster draws its own.
+                    *change = json!("id");
                 }
             }
             let fields = ["action", "subject", "principal", "outcome", "changes"].map(|field| &entry[field]);

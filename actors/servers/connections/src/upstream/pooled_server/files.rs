@@ -12,7 +12,7 @@ use troupe_server_log::LogRing;
 
 use crate::upstream::connection_key::ConnectionIdentity;
 use crate::upstream::processes::disk_writes::{
-    self, DiskWrites, EndingProcess, NamedPaths, WriteBaseline, WriteCause,
+    self, DiskWrites, EndingProcess, NamedPaths, WriteBaseline, WriteCause, WritePlace,
 };
 use crate::upstream::processes::running_calls::{RunningCall, RunningCalls};
 use crate::upstream::processes::{ServerProcesses, WatchedWrites, WriteEvidence};
@@ -225,20 +225,16 @@ impl ProcessFiles {
         if let Some(cause) = baseline.common_cause(process).await {
             return Some(cause);
         }
-        let binds = watched == WatchedWrites::All;
-        // The node's home may be large, so it is searched only for the write that binds the server.
-        let may_search = binds || process.personal_home.lock().is_some();
         let named = self.named_paths.lock().clone();
-        if may_search && baseline.has_written_elsewhere(process, named).await {
-            return Some(
-                baseline
-                    .clone()
-                    .cause_of_writes(process)
-                    .await
-                    .outside_own_places(),
-            );
+        match baseline.place_of_writes(process, named).await {
+            WritePlace::Own(path) => self.named_paths.lock().prefer(path),
+            WritePlace::Harmless => {}
+            WritePlace::Elsewhere => {
+                let cause = baseline.clone().cause_of_writes(process).await;
+                return Some(cause.outside_own_places());
+            }
         }
-        if binds {
+        if watched == WatchedWrites::All {
             Some(baseline.clone().cause_of_writes(process).await)
         } else {
             None

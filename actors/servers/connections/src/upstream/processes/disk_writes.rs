@@ -25,7 +25,7 @@ use super::process_tree::with_descendants;
 pub(in crate::upstream) use cause::WriteCause;
 pub(in crate::upstream) use end::EndingProcess;
 use home::FileSizes;
-pub(in crate::upstream) use stray::NamedPaths;
+pub(in crate::upstream) use stray::{NamedPaths, WritePlace};
 use troupe_processes::single_process::SingleProcess;
 use troupe_runtime::blocking;
 

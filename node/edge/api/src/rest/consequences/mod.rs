@@ -3,10 +3,13 @@
 //! It reads only views, and waits for no node that is slow, so that nothing delays a withdrawal.
 //!
 //! # Layout
-//! - here: from the effects of a change to its consequences; `requests`: the effects of a planned request; `calls`: running calls
+//! - here: from the effects of a change to its consequences; `requests`: the effects of a planned request; `calls`: running calls;
+//!   `homes`: the files of a server's processes; `rights`: roles, and what groups delegate
 
 mod calls;
+mod homes;
 mod requests;
+mod rights;
 
 use std::sync::Arc;
 
@@ -53,6 +56,7 @@ pub(crate) async fn of_plan(
         withdrawn: plan.withdrawn(),
         remaining: Some(plan.after.clone()),
         policy: Some(Arc::clone(&plan.policy)),
+        others: rights::changed(&state.access.policy().load(), &plan.policy),
         ..ChangeEffects::default()
     };
     effects.consequences(state, principal).await
@@ -149,6 +153,11 @@ fn describe(referrer: &Referrer, leaves_allow_rules: bool) -> String {
             }
         }
         ("keys", _) => format!("the key {object} is restricted to {named}"),
+        ("virtual_servers", _) if leaves_allow_rules => {
+            format!(
+                "the virtual server {object} offers parts of {named}, also of a later server of that name"
+            )
+        }
         ("virtual_servers", _) => format!("the virtual server {object} offers parts of {named}"),
         ("groups", _) => format!("the group {object} owns {named}"),
         ("assistant", _) => format!("{named} is the {}", referrer.field.replace('_', " ")),

@@ -21,11 +21,11 @@ use troupe_setup::WithdrawnObject;
 use ulid::Ulid;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use super::ChangeEffects;
-use crate::everywhere;
+use super::{ChangeEffects, homes, rights};
 use crate::rest::access::{access_changes, secrets};
 use crate::rest::servers::{server_accounts, virtual_servers};
 use crate::state::ApiState;
+use crate::{delegation, everywhere};
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
@@ -124,6 +124,9 @@ impl RequestPreview {
                 ..ChangeEffects::default()
             });
         }
+        if let ("PATCH", ["servers", name]) = (method.as_str(), &segments[..]) {
+            self.check_server_change(name).await?;
+        }
         let finding = blocking(move || {
             self.effects_in_views(&method, &Vec::from_iter(path.iter().map(String::as_str)))
         });
@@ -132,19 +135,31 @@ impl RequestPreview {
             .map_err(|error| ApiError::new(Code::Internal, error.to_string()))?
     }
 
+    /// Refuses what the change itself would be refused for.
+    async fn check_server_change(&self, name: &str) -> ApiResult<()> {
+        let principal = &self.caller.principal;
+        let patch: ServerPatch = self.body()?;
+        // A withdrawal waits for no actor, and a description is fetched only by the change.
+        let is_checked = patch.enabled != Some(false) && patch.openapi.is_none() && patch.grpc.is_none();
+        if is_checked
+            && (principal.may(Role::Admin) || self.state.owns(principal, name))
+            && let Some(entry) = self.state.registry.view().get(name)
+        {
+            delegation::check_settings(principal, &patch)?;
+            self.state
+                .registry
+                .check_update(entry.name.clone(), patch)
+                .await?;
+        }
+        Ok(())
+    }
+
     /// Blocks.
     fn effects_in_views(&self, method: &str, path: &[&str]) -> ApiResult<ChangeEffects> {
         let principal = &self.caller.principal;
         let is_admin = principal.may(Role::Admin);
-        let owns = |server: &str| {
-            self.state
-                .delegation(principal)
-                .owns
-                .iter()
-                .any(|own| own == server)
-        };
         let effects = match (method, path) {
-            ("PATCH", ["servers", name]) if is_admin || owns(name) => {
+            ("PATCH", ["servers", name]) if is_admin || self.state.owns(principal, name) => {
                 self.of_server(name, Some(self.body()?))
             }
             ("DELETE", ["keys", id]) => id.parse().ok().and_then(|id| self.of_revocation(id)),
@@ -186,6 +201,14 @@ impl RequestPreview {
             effects.leave_allow_rules = patch.is_none();
             if entry.operation.enabled {
                 effects.access = self.loss_of(self.scope_of_server(&entry));
+                let places = effects
+                    .access
+                    .losses
+                    .iter_mut()
+                    .flat_map(|loss| &mut loss.servers);
+                for place in places.filter(|place| *place != name) {
+                    *place = format!("the part of {name} in {place}");
+                }
             }
         }
         let accounts = server_accounts::count_at(&self.state, &entry.name);
@@ -197,7 +220,12 @@ impl RequestPreview {
             let text = format!("personal accounts at {name} are disconnected: {accounts}");
             effects.others.push(ConsequenceKind::Accounts.of(text));
         }
-        if patch.is_none() {
+        if let Some(patch) = &patch {
+            effects
+                .others
+                .extend(homes::of_change(&self.state, &entry, patch));
+        } else {
+            effects.others.extend(homes::of_removal(&self.state, &entry));
             let own = format!("server/{name}/");
             let mut secrets = self
                 .state
@@ -286,6 +314,7 @@ impl RequestPreview {
         };
         if changed.as_ref().is_some_and(is_active) {
             effects.access = self.impact_on(&after, |known| known.id == user.id);
+            effects.others = rights::changed(&self.policy, &after);
         } else if is_active(user) {
             effects
                 .others
@@ -350,6 +379,10 @@ impl RequestPreview {
             created_by: String::new(),
         });
         group.claims = new.claims.clone().unwrap_or(group.claims);
+        let rights = &mut group.delegation;
+        rights.owns = new.owns.clone().unwrap_or(std::mem::take(&mut rights.owns));
+        rights.audits = new.audits.unwrap_or(rights.audits);
+        rights.plans = new.plans.unwrap_or(rights.plans);
         records.groups.push(group);
         for user in &mut records.users {
             let joins = new.join.contains(&user.name);
@@ -377,8 +410,10 @@ impl RequestPreview {
                 access_changes::add_grants(&self.state, &mut records, &list, &self.policy, &self.scope());
             }
         }
+        let after = Policy::new(records);
         ChangeEffects {
-            access: self.impact_on_members(&Policy::new(records), &new.name),
+            access: self.impact_on_members(&after, &new.name),
+            others: rights::changed(&self.policy, &after),
             ..ChangeEffects::default()
         }
     }
@@ -389,8 +424,10 @@ impl RequestPreview {
         for user in &mut records.users {
             user.groups.retain(|group| group != name);
         }
+        let after = Policy::new(records);
         ChangeEffects {
-            access: self.impact_on_members(&Policy::new(records), name),
+            access: self.impact_on_members(&after, name),
+            others: rights::changed(&self.policy, &after),
             ..withdrawal("groups", name)
         }
     }

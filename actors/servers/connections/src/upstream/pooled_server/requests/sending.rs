@@ -93,11 +93,8 @@ impl PooledServer {
             let mut at_process = None;
             if connection.is_process() && is_work(method) {
                 let params = outgoing.params.map_or("", |params| params.get());
-                at_process = Some(
-                    self.files
-                        .begin_call(params, self.may_change_files(outgoing))
-                        .await,
-                );
+                let may_change = self.may_change_files(outgoing);
+                at_process = Some(self.files.begin_call(params, may_change).await);
             }
             let answered = connection.call(&call).await;
             abandon.disarm();

@@ -7,7 +7,7 @@ use std::time::{Duration, SystemTime};
 
 use super::common::CommonFolders;
 use super::home::HomeFile;
-use super::stray::{NamedPaths, OwnPlaces};
+use super::stray::{NamedPaths, OwnPlaces, WritePlace};
 use super::{CounterFiles, WriteBaseline, WriteCounters, bytecode, home};
 use crate::upstream::processes::process_tree::with_descendants;
 use troupe_processes::single_process::SingleProcess;
@@ -78,16 +78,16 @@ impl WriteBaseline {
         finding.await.ok()?.map(WriteCause::CommonFile)
     }
 
-    /// Whether the process has written since this moment, and neither its home nor a named path has changed.
-    pub async fn has_written_elsewhere(&self, output: &Arc<SingleProcess>, named: NamedPaths) -> bool {
+    /// Where the process has written since this moment.
+    pub async fn place_of_writes(&self, output: &Arc<SingleProcess>, named: NamedPaths) -> WritePlace {
         let baseline = self.clone();
         let output = Arc::clone(output);
         let finding = blocking(move || {
             let tree = with_descendants(baseline.process);
             let counters = CounterFiles::of(&tree).read(&output);
-            OwnPlaces::of(&tree, &output, named).lack_writes(&baseline, counters)
+            OwnPlaces::of(&tree, &output, named).place_of_writes(&baseline, counters)
         });
-        finding.await.unwrap_or(false)
+        finding.await.unwrap_or(WritePlace::Harmless)
     }
 
     /// Blocks.
@@ -192,7 +192,7 @@ fn are_only_caches(written: WriteCounters, newest_first: &[u64]) -> bool {
 }
 
 /// This also finds a database that is changed through memory, without `write`.
-fn changed_open_files(process: u32, after: SystemTime) -> Vec<PathBuf> {
+pub(super) fn changed_open_files(process: u32, after: SystemTime) -> Vec<PathBuf> {
     let mut changed = Vec::new();
     for descriptor in fs::read_dir(format!("/proc/{process}/fd"))
         .into_iter()

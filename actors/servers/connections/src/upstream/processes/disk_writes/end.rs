@@ -7,7 +7,7 @@ use tokio::sync::oneshot;
 use troupe_processes::single_process::SingleProcess;
 use troupe_runtime::blocking;
 
-use super::stray::{NamedPaths, OwnPlaces};
+use super::stray::{NamedPaths, OwnPlaces, WritePlace};
 use super::{CounterFiles, WriteBaseline, WriteCause, WriteCounters};
 use crate::upstream::processes::process_tree::with_descendants;
 
@@ -60,9 +60,9 @@ impl EndingProcess {
             if let Some(file) = self.places.common.changed_file(self.baseline.quiet_until) {
                 return WriteCause::CommonFile(file);
             }
-            let is_elsewhere = self.places.lack_writes(&self.baseline, counters);
+            let place = self.places.place_of_writes(&self.baseline, counters);
             let cause = self.baseline.explain(counters, &[], &output);
-            if is_elsewhere {
+            if matches!(place, WritePlace::Elsewhere) {
                 cause.outside_own_places()
             } else {
                 cause

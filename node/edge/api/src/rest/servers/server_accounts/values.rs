@@ -25,7 +25,7 @@ const VALUE_CHARS_MAX: usize = 16_384;
 const RETEST_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Sets the credentials of an account, such as a token, after a test at the server. Credentials are stored encrypted
-/// and never returned. If the server rejects them, the account stays as it was. If it cannot be asked, they are stored as untested.
+/// and never returned. If the server rejects them, or works only with the former ones, the account stays as it was. If it cannot be asked, they are stored as untested.
 #[utoipa::path(
     put, path = "/api/v1/accounts/{server}", tag = "accounts", params(("server" = ServerName, Path), AccountQuery),
     request_body = AccountValues, responses((status = 200, body = ServerAccount))
@@ -51,17 +51,22 @@ pub(super) async fn put_server_account(
     let secrets = checked(account, entry, given)?;
     let named = state.naming_user(&caller, entry.name.as_str(), query.user.as_deref());
     let audited = state.auditing(&caller, "account.connect", &named);
-    let mut failure = None;
-    if is_complete {
-        // Half of the request's time is left for the write.
+    let try_with = async |secrets| {
+        // Half of the request's time is left for the next step.
         let timeout = (state.work_deadline().remaining() / 2).min(TRIAL_TIMEOUT);
-        failure = state
-            .upstreams
-            .try_account(account, secrets.clone(), timeout)
-            .await
-            .err();
-    }
-    if let Some(UpstreamError::NeedsAccount { .. }) = failure {
+        state.upstreams.try_account(account, secrets, timeout).await.err()
+    };
+    let failure = match is_complete {
+        true => try_with(secrets.clone()).await,
+        false => None,
+    };
+    let is_rejected = match &failure {
+        Some(UpstreamError::NeedsAccount { .. }) => true,
+        // A server may also refuse with another status, and a command by ending.
+        Some(_) => before.is_connected && try_with(Vec::new()).await.is_none(),
+        None => false,
+    };
+    if is_rejected {
         let kept = if before.is_connected {
             "; the former ones stay in use"
         } else {
