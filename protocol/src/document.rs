@@ -40,6 +40,9 @@ pub const FOUND_PASSAGES_DEFAULT: u32 = 10;
 /// Maximum number of similar pictures in a result.
 pub const SIMILAR_PICTURES_MAX: usize = 20;
 
+/// What a result says for [`FoundPassages::is_incomplete`].
+pub const INCOMPLETE_SEARCH: &str = "The search by meaning is incomplete: some documents were searched only by their words. Search again in a moment.";
+
 /// The processing state of a document.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema, strum::Display)]
 #[serde(rename_all = "snake_case")]
@@ -222,6 +225,9 @@ pub struct FoundPassages {
     /// The collections of these passages whose last sync has failed. Without passages: those that were searched.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stale_collections: Vec<StaleCollection>,
+    /// Whether some documents were searched only by their words, because their vectors or that of the question are not ready.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_incomplete: bool,
 }
 
 /// An image that looks similar to a given image.

@@ -393,7 +393,7 @@ codes! {
         "Correct the cause that the error message names. `troupe llm show` shows the model in use.";
     ModelMissing = 5006, 503, "model missing",
         "A required model file is not in the model folder.",
-        "Download the missing models with `troupe model install` for all nodes, or with `troupe model fetch` on each node's machine. `troupe doctor` shows which files are missing and where they belong.";
+        "Download the missing models with `troupe model install`, or with `troupe model fetch` on the machine of one node. `troupe doctor` shows which files are missing and where they belong.";
     CallDenied = 5007, 409, "call denied",
         "Troupe did not make this call, because the user did not approve it.",
         "To make the call after all, ask again and approve the call.";

@@ -119,7 +119,7 @@ pub struct NodeModels {
     pub id: NodeId,
     /// Name of the node.
     pub name: NodeName,
-    /// Whether the node can use the feature.
+    /// Whether the node has the models.
     pub status: FeatureStatus,
 }
 
@@ -136,6 +136,9 @@ pub struct FeatureStatus {
     pub received_bytes: u64,
     /// Reason and advice, in the states `failed`, `unreachable` and `outdated`.
     pub detail: Option<String>,
+    /// Whether the node can use the feature, with its own models or those of other nodes.
+    #[serde(default)]
+    pub is_available: bool,
 }
 
 impl FeatureStatus {
@@ -147,6 +150,7 @@ impl FeatureStatus {
             size_bytes: 0,
             received_bytes: 0,
             detail: None,
+            is_available: state == FeatureState::Ready,
         }
     }
 

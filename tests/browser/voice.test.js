@@ -235,6 +235,45 @@ describe("voice", { skip: whyAbsent("speech") }, () => {
     }
   });
 
+  longTest("with the models on one of three nodes, the others hear, speak, read a picture and search by meaning", async (t) => {
+    const nodes = [];
+    t.after(() => Promise.all(nodes.map((member) => member.stop())));
+    await TroupeNode.startCluster(nodes, {});
+    for (const name of readdirSync(node.models)) symlinkSync(join(node.models, name), join(nodes[0].models, name));
+    const picture = readFileSync(new URL("../../actors/assistant/multimodal/src/vision/pages/letter.png", import.meta.url));
+    for (const member of nodes.slice(1)) {
+      await eventually(`the models at ${member.name}`, 60_000, async () => {
+        const { model, hearing, speaking, reading } = await member.get("/api/v1/status");
+        return [model, hearing, speaking, reading].every(({ state }) => state === "ready");
+      });
+      const page = await pageWithMicrophone(member);
+      await page.getByRole("button", { name: "Ask by voice" }).hover();
+      assert.equal(await page.getByRole("button", { name: /^Install/ }).count(), 0);
+      await page.mouse.down();
+      await page.locator("form bdi").getByText(/tokyo/i).waitFor();
+      await page.mouse.up();
+      await page.getByRole("article").getByText(/It is \d\d:\d\d in Tokyo/).waitFor();
+      await eventually(`the first sound at ${member.name}`, 60_000, () => page.evaluate(() => globalThis.audio?.currentTime > 0));
+
+      await visit(page, "/documents");
+      await page.getByRole("heading", { name: "Documents", level: 1 }).waitFor();
+      const files = [
+        { name: "letter.png", mimeType: "image/png", buffer: picture },
+        { name: "recipe.txt", mimeType: "text/plain", buffer: Buffer.from("Stir flour, milk and two eggs.") },
+      ];
+      await page.locator("input[type=file]").setInputFiles(files);
+      for (const { name } of files) await page.getByRole("row", { name }).getByText("ready").waitFor({ timeout: INSTALLED_WITHIN_MS });
+      await eventually("all vectors", 60_000, async () => !(await member.get("/api/v1/documents/search?q=eggs")).is_incomplete);
+      await page.getByLabel("Search in all documents").fill("pancake batter");
+      await page.getByRole("region", { name: "Found passages" }).getByRole("button").first().getByText(/two eggs/).waitFor();
+
+      await visit(page, "/console/actors");
+      await page.getByRole("region", { name: "Node alpha" }).getByText(/models: .*hibari/).waitFor();
+      assertNoComplaints(page, `the models of alpha at ${member.name}`);
+      await page.close();
+    }
+  });
+
   test("the large microphone leads from a new node to a spoken answer", async (t) => {
     const mirror = await startMirror(t);
     const fresh = await TroupeNode.startWith(() => mirror.settings);

@@ -7,14 +7,15 @@ CATALOG is actors/assistant/multimodal/src/models/catalog.json. A NAME is one of
 Either all files arrive or none. Files that are there, with the right digest, are left alone.
 
 A file comes from its publisher's own package if PACKAGES names one, because many build machines reach only package registries, and
-otherwise from its URL in the catalogue. The catalogue's digest must match either way. The one exception is the wheel of ONNX Runtime: the
-catalogue has the digest of the release archive, not of the library, so only the version is the same.
+otherwise from its URL in the catalogue. The catalogue's digest must match either way. The one exception is ONNX Runtime: pip
+chooses the wheel for its own Python, so only the version is the same.
 """
 
 import hashlib
 import http.client
 import json
 import platform
+import re
 import shutil
 import subprocess
 import sys
@@ -89,7 +90,7 @@ def unpack(archive, file, target):
 
 
 def from_package(command, file, target):
-    version = next((part[1:] for part in file.get("url", "").split("/") if part[:1] == "v" and part[1:2].isdigit()), "")
+    version = next(iter(re.findall(r"(?:/v|/onnxruntime-)(\d[\d.]*)", file.get("url", ""))), "")
     command = [word.format(version=version) for word in command]
     folder = target.with_name(command[-1])
     if not folder.exists():

@@ -131,6 +131,8 @@ pub struct Metrics {
     /// Calls that used the actor's connection without a message.
     pub calls: AtomicU64,
     pub calls_failed: AtomicU64,
+    /// Jobs that wait for a thread of the actor, outside its mailbox.
+    pub jobs_waiting: AtomicU32,
     /// Starts after the first.
     pub restarts: AtomicU32,
     /// Time in the mailbox.

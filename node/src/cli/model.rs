@@ -50,14 +50,17 @@ pub enum ModelCommand {
         #[command(flatten)]
         args: ModelArgs,
     },
-    /// Have all nodes of a running cluster download and load the models of a feature, as the button in the web UI does.
+    /// Have the nodes of a running cluster download and load the models of a feature, as the button in the web UI does.
     ///
     /// Each node downloads what it lacks, from the sources of `troupe model fetch`. The command fails if a node is left
-    /// without the models, and names that node. A node that was down or joins later needs the command again.
+    /// without the models, and names that node. A node without a model, such as one that joins later, uses that of another node.
     Install {
         /// speech, search (for tools), documents (search, and the best passage), images, or chat (speech and documents).
         #[arg(default_value_t = ModelFeature::Chat, value_parser = parse_feature)]
         feature: ModelFeature,
+        /// Only the node with this name, or the nodes with this label [default: all nodes].
+        #[arg(long, value_name = "NODE|LABEL")]
+        on: Option<String>,
     },
 }
 
@@ -77,7 +80,7 @@ pub async fn run(target: &Target, command: ModelCommand, output: Output) -> Resu
     match command {
         ModelCommand::List(args) => list(target, &settings(target, args)?, output).await,
         ModelCommand::Fetch { name, args } => fetch(&models(&settings(target, args)?)?, name, output).await,
-        ModelCommand::Install { feature } => install(&Client::find(target)?, feature, output).await,
+        ModelCommand::Install { feature, on } => install(&Client::find(target)?, feature, on, output).await,
     }
 }
 
@@ -192,7 +195,12 @@ async fn fetch(models: &Models, name: Option<String>, output: Output) -> Result<
     Ok(ExitCode::SUCCESS)
 }
 
-async fn install(client: &Client, feature: ModelFeature, output: Output) -> Result<ExitCode, CliError> {
+async fn install(
+    client: &Client,
+    feature: ModelFeature,
+    on: Option<String>,
+    output: Output,
+) -> Result<ExitCode, CliError> {
     let mut nodes: BTreeMap<NodeName, NodeModels> = BTreeMap::new();
     let mut progress = Progress::new(output);
     let receive = |node: NodeModels| {
@@ -200,7 +208,8 @@ async fn install(client: &Client, feature: ModelFeature, output: Output) -> Resu
         let states: Vec<String> = nodes.values().map(describe_progress).collect();
         progress.show(&states.join(", "));
     };
-    let query = [("feature", feature.to_string())];
+    let mut query = vec![("feature", feature.to_string())];
+    query.extend(on.map(|on| ("on", on)));
     let installed = client
         .post_for_lines(&["cluster", "models"], &query, receive)
         .await;

@@ -11,7 +11,7 @@ use troupe_policy::PolicyHandle;
 use troupe_router::RouterHandle;
 use troupe_runtime::ChildSpec;
 
-use super::{StartError, media::model_folders, services::ServiceDependencies};
+use super::{StartError, services::ServiceDependencies};
 
 /// This program itself parses files, in separate processes.
 pub fn build(
@@ -19,6 +19,7 @@ pub fn build(
     ground: &ServiceDependencies<'_>,
     router: &RouterHandle,
     vision: &Vision,
+    reranker: Reranker,
     policy: &PolicyHandle,
 ) -> Result<(DocumentsHandle, ChildSpec), StartError> {
     let services = DocumentServices {
@@ -28,7 +29,7 @@ pub fn build(
         read_picture: read_picture(vision.clone()),
         embedder: router.embedder().clone(),
         passages: passages(&config.documents)?,
-        reranker: Reranker::new(model_folders(config, ground.store.folder())),
+        reranker,
         cluster: ground.cluster.clone(),
         capacity: config.capacity.limits(),
         policy: policy.clone(),

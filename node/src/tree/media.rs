@@ -8,14 +8,14 @@ use troupe_multimodal::endpoint::EndpointAddress;
 use troupe_multimodal::endpoint::usage::Prices;
 use troupe_multimodal::files::{folder_to_fill, folders_to_search};
 use troupe_multimodal::models::{ModelSettings, Models};
+use troupe_multimodal::pool::ModelPool;
 use troupe_multimodal::speech::{self, Speech};
 use troupe_multimodal::vision::{self, Vision};
-use troupe_store::Store;
 
 use super::StartError;
 
 /// Speech recognition and output: the local models, and the endpoint if one is configured.
-pub fn speech(config: &Config, store: &Store) -> Result<Speech, StartError> {
+pub fn speech(config: &Config, pool: &ModelPool) -> Result<Speech, StartError> {
     let speech = &config.speech;
     let endpoint = match speech.url.get() {
         None => None,
@@ -36,12 +36,11 @@ pub fn speech(config: &Config, store: &Store) -> Result<Speech, StartError> {
     // Other names are those of an endpoint.
     let usual = speech.voice.parse().ok();
     let language = speech.language.get();
-    Speech::new(model_folders(config, store.folder()), endpoint, usual, language)
-        .map_err(|error| StartError::Tree(error.to_string()))
+    Speech::new(pool, endpoint, usual, language).map_err(|error| StartError::Tree(error.to_string()))
 }
 
-pub fn vision(config: &Config, store: &Store) -> Result<Vision, StartError> {
-    let screen_reader = Vision::new(model_folders(config, store.folder()));
+pub fn vision(config: &Config, pool: &ModelPool) -> Result<Vision, StartError> {
+    let screen_reader = Vision::new(pool);
     let vision = &config.vision;
     let Some(base_url) = vision.url.get() else {
         return Ok(screen_reader);
@@ -66,11 +65,11 @@ pub fn vision(config: &Config, store: &Store) -> Result<Vision, StartError> {
 }
 
 /// Embeddings: the endpoint if one is configured, else the local model.
-pub fn embedder(config: &Config, store: &Store) -> Result<Embedder, StartError> {
+pub fn embedder(config: &Config, pool: &ModelPool) -> Result<Embedder, StartError> {
     let settings = &config.embedding;
     let Some(base_url) = settings.url.get() else {
         let model = settings.own_model().map_err(StartError::Tree)?;
-        return Ok(Embedder::start(model, model_folders(config, store.folder())));
+        return Ok(Embedder::start(model, pool));
     };
     let endpoint = embedding::endpoint::EndpointSettings {
         address: EndpointAddress {

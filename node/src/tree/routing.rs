@@ -7,6 +7,7 @@ use troupe_config::{Config, RouterConfig, read_key_file};
 use troupe_connections::health::HealthHandle;
 use troupe_connections::upstream::UpstreamsHandle;
 use troupe_multimodal::endpoint::usage::Prices;
+use troupe_multimodal::pool::ModelPool;
 use troupe_policy::PolicyHandle;
 use troupe_protocol::{access::ToolAnnotations, cluster::MemberState, id::NodeId};
 use troupe_providers::connected::ConnectedModels;
@@ -29,6 +30,7 @@ pub struct RouterSources<'a> {
     pub outcomes: &'a Outcomes,
     /// The permissions of callers for tools.
     pub policy: &'a PolicyHandle,
+    pub model_pool: &'a ModelPool,
     pub language_models: Arc<ConnectedModels>,
 }
 
@@ -39,7 +41,7 @@ pub fn build(
     store: &Store,
     sources: &RouterSources<'_>,
 ) -> Result<(RouterHandle, ChildSpec), StartError> {
-    let embedder = media::embedder(config, store)?;
+    let embedder = media::embedder(config, sources.model_pool)?;
     let tool_prior = ToolPrior {
         health: sources.health.clone(),
         outcomes: sources.outcomes.clone(),

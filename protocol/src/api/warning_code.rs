@@ -136,6 +136,8 @@ warning_codes! {
         "The oldest message in the mailbox of an actor has waited for a long time.";
     ModelAbsent = "model_absent",
         "The model for semantic search is not installed, or could not be loaded.";
+    ModelsUnreachable = "models_unreachable",
+        "Only a node that is down has some local models, so the cluster works without them.";
     NoQuorum = "no_quorum",
         "The node cannot reach a majority of the voters, so changes, conversations and the processes of \
          servers are stopped. The only voter of a cluster has this warning while it starts or is overloaded.";

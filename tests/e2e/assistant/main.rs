@@ -22,6 +22,7 @@ mod printed_pages;
 mod produced_files;
 mod providers;
 mod qdrant;
+mod realtime_session;
 mod screen;
 mod screen_rate;
 mod scripts;

@@ -59,7 +59,7 @@
   {:else if missing.data && missing.data.names.length > 0}
     <button type="button" class={["btn", primary && "btn-primary"]} onclick={start}>Install ({size(missing.data.bytes)}){places()}</button>
   {:else if missing.data}
-    {const installed = $derived(nodes.filter(({ status }) => !status.detail))}
+    {const installed = $derived(nodes.filter(({ status }) => !status.detail && status.missing.length === 0))}
     {#if installed.length === nodes.length}
       <p class="text-muted text-sm">Installed</p>
     {:else if installed.length > 0}

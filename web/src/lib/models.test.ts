@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { downloadedShare, missingOn, obstacles } from "./models";
+import { downloadedShare, isUnavailable, missingOn, obstacles } from "./models";
 import type { FeatureStatus, NodeModels } from "./types";
 
 const node = (name: string, status: Partial<FeatureStatus>): NodeModels => ({
@@ -12,6 +12,11 @@ const lacking: Partial<FeatureStatus> = { state: "missing", missing: ["hibari"],
 test("a model is missing if one node lacks it", () => {
   expect(missingOn([node("a", {}), node("b", lacking), node("c", lacking)])).toMatchObject({ names: ["hibari"], bytes: 100 });
   expect(missingOn([node("a", {}), node("b", { state: "unreachable", detail: "down" })]).names).toEqual([]);
+});
+
+test("a feature is unavailable only if no node lends its models", () => {
+  expect(isUnavailable(missingOn([node("a", {}), node("b", { ...lacking, is_available: true })]))).toBe(false);
+  expect(isUnavailable(missingOn([node("a", lacking), node("b", lacking)]))).toBe(true);
 });
 
 test("nodes with the same reason share a sentence", () => {

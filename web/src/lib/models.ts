@@ -25,6 +25,9 @@ export function missingOn(nodes: NodeModels[]): Missing {
   };
 }
 
+/** Whether a reachable node can use neither its own models nor those of another node. */
+export const isUnavailable = ({ nodes }: Missing): boolean => nodes.some(({ status }) => status.missing.length > 0 && !status.is_available);
+
 export async function missingFor(feature: ModelFeature, signal?: AbortSignal): Promise<Missing> {
   const { nodes } = await get<ClusterModels>("/cluster/models", { feature }, { signal });
   return missingOn(nodes);

@@ -111,6 +111,7 @@ pub async fn search(
             passages,
             quoted,
             stale_collections,
+            is_incomplete,
         } = documents.searcher().search(&search, principal).await?;
         let (answer, confidence) = match figure(services, &search.text, &passages, principal, deadline).await
         {
@@ -127,6 +128,7 @@ pub async fn search(
             }
         }
         notices.extend(stale_collections.iter().map(ToString::to_string));
+        notices.extend(is_incomplete.then(|| troupe_protocol::document::INCOMPLETE_SEARCH.to_owned()));
         Ok::<_, DocumentError>(Ok(search_result(&passages, &answer, confidence, notices)))
     };
     Ok(match found.await {

@@ -19,6 +19,7 @@ use super::quoting::{self, QuoteCandidate, SURE_MIN};
 use super::rerank::{self, RERANK_TOP_K};
 use super::view::DocumentEntry;
 use crate::lookup::retain_folder;
+use troupe_multimodal::embedding::Vector;
 use troupe_runtime::Deadline;
 use troupe_words::analysis;
 use troupe_words::letters;
@@ -65,6 +66,8 @@ pub struct SearchResult {
     pub quoted: Option<QuoteCandidate>,
     /// Of the passages; without passages, of all documents that were searched.
     pub stale_collections: Vec<StaleCollection>,
+    /// Whether vectors were missing although there is a model.
+    pub is_incomplete: bool,
 }
 
 /// A document with its segment, if this node has loaded the segment.
@@ -72,6 +75,21 @@ fn searched(entry: Arc<DocumentEntry>) -> Option<(Arc<DocumentEntry>, SearchedSe
     let id = entry.derived()?.segment.clone();
     let segment = entry.segment.clone()?;
     Some((entry, SearchedSegment { id, segment }))
+}
+
+fn question(text: &str, vector: Option<&[f32]>) -> SearchQuery {
+    let in_english_letters = letters::in_english_letters(text);
+    let terms = analysis::terms(text);
+    let foreign = terms.iter().flat_map(|term| thesaurus::foreign(term));
+    // The thesaurus takes a word in capitals for a name: "AGM".
+    let words = text.split(|letter: char| !letter.is_alphanumeric());
+    let capitals = words.filter(|word| word.len() > 2 && word.bytes().all(|byte| byte.is_ascii_uppercase()));
+    let written_out = |word: &str| thesaurus::search_terms(&word.to_lowercase(), WRITTEN_OUT_MAX);
+    let written_out: Vec<String> = capitals.take(WRITTEN_OUT_MAX).flat_map(written_out).collect();
+    SearchQuery::new(text, vector)
+        .or_nouns(written_out.iter().map(String::as_str))
+        .or_nouns(foreign.copied())
+        .or_nouns(in_english_letters.iter().map(String::as_str))
 }
 
 /// Finds passages and similar pictures.
@@ -119,7 +137,9 @@ impl DocumentSearcher<'_> {
             entry.record.address()
         })?;
         let text = analysis::composed(search.text.trim());
-        let question = self.question(&text).await;
+        let vector = self.vector_of(&text).await;
+        let is_incomplete = self.lacks_vectors(&entries, vector.is_some());
+        let question = question(&text, vector.as_deref());
         let limit = search
             .limit
             .unwrap_or(FOUND_PASSAGES_DEFAULT)
@@ -170,6 +190,7 @@ impl DocumentSearcher<'_> {
         }
         let mut found = self.read_again(&text, passages, read_again).await;
         found.passages.truncate(limit);
+        found.is_incomplete = is_incomplete;
         let mut sources: Vec<DocumentId> = found.passages.iter().map(|one| one.passage.document_id).collect();
         if sources.is_empty() {
             // The answer may be in a file that a failed sync has not added.
@@ -209,7 +230,7 @@ impl DocumentSearcher<'_> {
         SearchResult {
             quoted: sure.or(closest).cloned(),
             passages: numbered.into_iter().map(|(_, found)| found).collect(),
-            stale_collections: Vec::new(),
+            ..SearchResult::default()
         }
     }
 
@@ -327,23 +348,24 @@ impl DocumentSearcher<'_> {
         Ok(similar)
     }
 
-    async fn question(self, text: &str) -> SearchQuery {
+    async fn vector_of(self, question: &str) -> Option<Vector> {
         let embedder = &self.documents.shared.tools.embedder;
-        let vectors = embedder.embed_question(&[text.to_owned()], VECTOR_TIMEOUT).await;
-        let vector = vectors.ok().and_then(|vectors| vectors.into_iter().next());
-        let in_english_letters = letters::in_english_letters(text);
-        let terms = analysis::terms(text);
-        let foreign = terms.iter().flat_map(|term| thesaurus::foreign(term));
-        // The thesaurus takes a word in capitals for a name: "AGM".
-        let words = text.split(|letter: char| !letter.is_alphanumeric());
-        let capitals =
-            words.filter(|word| word.len() > 2 && word.bytes().all(|byte| byte.is_ascii_uppercase()));
-        let written_out = |word: &str| thesaurus::search_terms(&word.to_lowercase(), WRITTEN_OUT_MAX);
-        let written_out: Vec<String> = capitals.take(WRITTEN_OUT_MAX).flat_map(written_out).collect();
-        SearchQuery::new(text, vector.as_deref())
-            .or_nouns(written_out.iter().map(String::as_str))
-            .or_nouns(foreign.copied())
-            .or_nouns(in_english_letters.iter().map(String::as_str))
+        let vectors = embedder
+            .embed_question(&[question.to_owned()], VECTOR_TIMEOUT)
+            .await;
+        vectors.ok()?.pop()
+    }
+
+    /// Whether a later search would compare more of these documents by meaning.
+    fn lacks_vectors(self, entries: &[Arc<DocumentEntry>], has_vector_of_question: bool) -> bool {
+        let embedder = &self.documents.shared.tools.embedder;
+        // The files of tools get none.
+        let mut indexes = entries
+            .iter()
+            .filter(|entry| !entry.record.is_produced())
+            .filter_map(|entry| entry.derived());
+        embedder.is_ready()
+            && indexes.any(|derived| !has_vector_of_question || !derived.has_vectors_of(embedder.kind()))
     }
 
     /// A passage of a document; nothing when it has fewer.

@@ -110,6 +110,8 @@ pub fn open_trees(store: &Store) -> Result<(), StoreError> {
 
 /// Documents that a node reads at the same time.
 const WORKERS_MAX: usize = 2;
+/// Documents that can be searched, and meanwhile get their vectors or are read again. They take turns at the model.
+const BACKGROUND_WORKERS_MAX: usize = 3;
 /// The pause before a retry.
 const AGAIN_AFTER: Duration = Duration::from_secs(5);
 /// How often expired documents are removed.
@@ -148,7 +150,8 @@ pub struct ReconcileResult {
 /// Keeps the node's blobs and segments in line with the records, and reads the documents that are assigned to this node.
 struct DocumentsActor {
     shared: Arc<DocumentsContext>,
-    at_work: HashSet<DocumentId>,
+    /// With whether a person waits for the work.
+    at_work: HashMap<DocumentId, bool>,
     /// Documents whose files the assigned nodes cannot store.
     stood_in: HashSet<DocumentId>,
     /// The blobs that were needed in the last pass.
@@ -165,7 +168,7 @@ impl DocumentsActor {
     fn new(shared: Arc<DocumentsContext>) -> Self {
         Self {
             shared,
-            at_work: HashSet::new(),
+            at_work: HashMap::new(),
             stood_in: HashSet::new(),
             settled: HashSet::new(),
             indexes: HashSet::new(),
@@ -218,7 +221,7 @@ impl DocumentsActor {
     /// Starts reading documents that are assigned to this node: first those that cannot be searched yet, small ones first.
     fn work(&mut self, ctx: &Context<Self>) {
         self.renew_terms(ctx);
-        if self.at_work.len() > WORKERS_MAX {
+        if self.at_work.len() >= WORKERS_MAX + BACKGROUND_WORKERS_MAX {
             return;
         }
         let view = self.shared.view.load_full();
@@ -231,7 +234,7 @@ impl DocumentsActor {
             .map(|entry| &entry.record)
             .filter(|record| record.is_present() || record.is_awaited())
             .filter(|record| is_unfinished(record, kind) || record.is_outdated())
-            .filter(|record| !self.at_work.contains(&record.id))
+            .filter(|record| !self.at_work.contains_key(&record.id))
             .filter(|record| is_here(&self.shared.cluster, record.id) || (record.is_awaited() && self.stood_in.contains(&record.id)))
             // The same file is read once; later documents take what was made of it.
             .filter(|record| {
@@ -240,14 +243,24 @@ impl DocumentsActor {
             })
             .collect();
         waiting.sort_by_key(|record| (!record.is_awaited(), record.size_bytes, record.id));
-        let mut at_work = self.at_work.iter().filter_map(|id| view.documents.get(id));
-        let is_in_background = at_work.any(|entry| !entry.record.is_awaited());
         for record in waiting {
             // A new document does not wait for stored ones.
-            if self.at_work.len() >= WORKERS_MAX + usize::from(is_in_background && record.is_awaited()) {
-                break;
+            let is_awaited = record.is_awaited();
+            let workers_max = if is_awaited {
+                WORKERS_MAX
+            } else {
+                BACKGROUND_WORKERS_MAX
+            };
+            if self
+                .at_work
+                .values()
+                .filter(|awaited| **awaited == is_awaited)
+                .count()
+                >= workers_max
+            {
+                continue;
             }
-            self.at_work.insert(record.id);
+            self.at_work.insert(record.id, is_awaited);
             let record = record.clone();
             let view = Arc::clone(&view);
             let tools = self.shared.tools.clone();
@@ -459,7 +472,7 @@ impl Actor for DocumentsActor {
             "documents_max": self.shared.capacity.documents_max,
             "passages": passages,
             "index_bytes": bytes,
-            "at_work": self.at_work,
+            "at_work": Vec::from_iter(self.at_work.keys()),
         })
     }
 }

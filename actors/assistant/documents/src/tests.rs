@@ -15,6 +15,7 @@ use troupe_blobs::BlobService;
 use troupe_cluster::testkit::alone;
 use troupe_multimodal::embedding::{Embedder, OwnModel};
 use troupe_multimodal::files::RERANKER;
+use troupe_multimodal::pool::ModelPool;
 use troupe_multimodal::reranking::Reranker;
 use troupe_multimodal::vision::PictureAnalysis;
 use troupe_protocol::access::{Principal, Role};
@@ -38,7 +39,7 @@ struct Bed {
 }
 
 async fn bed(store: &Store) -> Bed {
-    bed_with(store, Reranker::new(Vec::new())).await
+    bed_with(store, Reranker::new(&ModelPool::new(Vec::new()))).await
 }
 
 async fn bed_with(store: &Store, reranker: Reranker) -> Bed {
@@ -54,7 +55,7 @@ async fn bed_with(store: &Store, reranker: Reranker) -> Bed {
 }
 
 async fn bed_of(store: &Store, reranker: Reranker, read_picture: ReadPicture) -> Bed {
-    let embedder = Embedder::start(OwnModel::English, Vec::new());
+    let embedder = Embedder::start(OwnModel::English, &ModelPool::new(Vec::new()));
     bed_using(alone(), store, embedder, reranker, read_picture).await
 }
 
@@ -255,7 +256,7 @@ async fn reranking_model_is_loaded_at_start_only_with_documents() {
     for name in RERANKER.files {
         std::fs::write(model.join(name), b"").unwrap();
     }
-    let reranker = || Reranker::new(vec![models.path().to_path_buf()]);
+    let reranker = || Reranker::new(&ModelPool::new(vec![models.path().to_path_buf()]));
 
     let without = reranker();
     let bed = bed_with(&store, without.clone()).await;

@@ -1,5 +1,6 @@
-//! Processes a file into its index: reads it, splits it into passages, computes their vectors and stores the result. Runs beside
-//! the actor, on the assigned node. Interrupted work starts over, on this node or another, with the same result.
+//! Processes a file into its index: reads it, splits it into passages and stores the result. A second run adds the vectors. Runs beside
+//! the actor, on the assigned node.
+//! Interrupted work starts over, on this node or another, with the same result.
 
 mod embedding;
 mod pdf_end;
@@ -55,6 +56,8 @@ enum ProcessingError {
     Document(DocumentError),
     /// A temporary failure; a retry may succeed.
     Now(DocumentError),
+    /// The model has failed or gone, and only the vectors were to be added.
+    NoVectors,
     Gone,
 }
 
@@ -80,6 +83,7 @@ pub async fn bring_on(record: &DocumentRecord, view: &DocumentsView, tools: &Pro
     let stage = match work.derive(view).await {
         Ok(derived) => ProcessingStage::Ready(derived),
         Err(ProcessingError::Gone) => return false,
+        Err(ProcessingError::NoVectors) => return true,
         Err(ProcessingError::Document(error)) => match record.derived() {
             // The text that an earlier release made of the file stays.
             Some(derived) => {
@@ -140,10 +144,12 @@ impl ProcessingJob<'_> {
                 other.file == record.file && other.media_type == record.media_type && other.id != record.id
             });
         // The same file was added before.
-        let mut made = twins
+        let made = twins
             .filter(|twin| !twin.is_outdated())
             .filter_map(DocumentRecord::derived);
-        if let Some(derived) = made.find(|derived| derived.has_vectors_of(kind) || !needs_vectors) {
+        if let Some(derived) = made.max_by_key(|derived| derived.has_vectors_of(kind))
+            && (derived.has_vectors_of(kind) || !needs_vectors || record.is_awaited())
+        {
             return Ok(derived.clone());
         }
         let known = if !record.is_outdated() {
@@ -164,10 +170,14 @@ impl ProcessingJob<'_> {
             None => self.read().await?,
         };
         // The model may have become ready while the file was read.
-        let segment = if self.tools.embedder.is_ready() && !record.is_produced() {
-            self.embed(segment, &text, &passages, view).await?
-        } else {
-            segment
+        let mut vectors = None;
+        if self.tools.embedder.is_ready() && !record.is_produced() {
+            vectors = self.vectors_in_time(&passages, view).await;
+        }
+        let segment = match vectors {
+            Some(vectors) => segment.with_vectors(vectors),
+            None if known.is_some() && !passages.is_empty() => return Err(ProcessingError::NoVectors),
+            None => segment,
         };
         let count = segment.len() as u32;
         let has_vectors = segment.has_vectors();

@@ -13,6 +13,7 @@ use troupe_runtime::clock;
 use super::observation::{Observation, ObservedPart};
 use super::source::CaptureResult;
 use super::*;
+use troupe_multimodal::pool::ModelPool;
 use troupe_multimodal::vision::Vision;
 use troupe_runtime::testkit::{self, PATIENCE};
 use troupe_runtime::{Root, SystemConfig};
@@ -141,7 +142,7 @@ async fn bed(sources: Vec<Arc<dyn CaptureSource>>, domains: &[&str]) -> Bed {
             sent_age_max: Duration::from_secs(60),
         },
         sources,
-        reader: PictureReader::new(Vision::new(Vec::new()), None).unwrap(),
+        reader: PictureReader::new(Vision::new(&ModelPool::new(Vec::new())), None).unwrap(),
         node: NodeId::from_ulid(ulid::Ulid(1)),
     };
     let (spec, glazyr) = child(&system, ActorPath::new("node/glazyr"), services).unwrap();

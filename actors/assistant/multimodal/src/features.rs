@@ -13,7 +13,7 @@ use crate::embedding::Embedder;
 use crate::files::{ModelRequirement, RERANKER};
 use crate::models::catalog::RUNTIME;
 use crate::models::{FetchError, Models};
-use crate::reranking::Reranker;
+use crate::pool::ModelPool;
 use crate::speech::Speech;
 use crate::vision::Vision;
 use crate::worker::WorkError;
@@ -37,7 +37,7 @@ pub enum InstallError {
 pub struct FeatureInstaller<'a> {
     pub models: &'a Models,
     pub embedder: &'a Embedder,
-    pub reranker: &'a Reranker,
+    pub pool: &'a ModelPool,
     pub speech: &'a Speech,
     pub vision: &'a Vision,
 }
@@ -65,6 +65,16 @@ fn model_users(feature: ModelFeature) -> &'static [ModelUser] {
 impl FeatureInstaller<'_> {
     /// Whether this node has the models of the feature. Downloads and loads nothing.
     pub fn status(&self, feature: ModelFeature) -> FeatureStatus {
+        let mut requirements = model_users(feature)
+            .iter()
+            .flat_map(|user| self.requirements(*user));
+        FeatureStatus {
+            is_available: requirements.all(|model| self.pool.has(model)),
+            ..self.own_status(feature)
+        }
+    }
+
+    fn own_status(&self, feature: ModelFeature) -> FeatureStatus {
         let missing = match self.missing_models(feature) {
             Ok(missing) => missing,
             Err(error) => return FeatureStatus::with_detail(FeatureState::Failed, error.to_string()),
@@ -107,6 +117,7 @@ impl FeatureInstaller<'_> {
         for user in model_users(feature) {
             self.load(*user).await?;
         }
+        self.pool.offer_installed().await;
         Ok(())
     }
 
@@ -157,18 +168,15 @@ impl FeatureInstaller<'_> {
     }
 
     async fn load(&self, user: ModelUser) -> Result<(), InstallError> {
-        match user {
-            ModelUser::Embedder => {
-                if self.embedder.local_model().is_some() {
-                    let status = self.embedder.wait_until_loaded(LOAD_TIMEOUT).await;
-                    if status.state != ModelState::Ready {
-                        return Err(InstallError::Embedding(status.detail.clone()));
-                    }
-                }
+        // The embedder loads its model by itself, and then has the router and the documents compute their vectors.
+        if user == ModelUser::Embedder && self.embedder.local_model().is_some() {
+            let status = self.embedder.wait_until_loaded(LOAD_TIMEOUT).await;
+            if status.state != ModelState::Ready {
+                return Err(InstallError::Embedding(status.detail.clone()));
             }
-            ModelUser::Reranker => self.reranker.load(LOAD_TIMEOUT).await?,
-            ModelUser::Speech => self.speech.load_local_models(LOAD_TIMEOUT).await?,
-            ModelUser::Vision => self.vision.load_local_models(LOAD_TIMEOUT).await?,
+        }
+        for model in self.requirements(user) {
+            self.pool.load_here(model, LOAD_TIMEOUT).await?;
         }
         Ok(())
     }

@@ -125,7 +125,8 @@ pub const RERANKER: ModelRequirement = ModelRequirement {
 /// Missing files of a model, with the folder where they belong.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "{job} requires {}. Run `{}`, or set TROUPE_MODELS to the folder with these files. Do this on each node's machine",
+    "{}{job} requires {}. Run `{}`, or set TROUPE_MODELS to the folder with these files",
+    .lost_node.as_ref().map(|node| format!("node {node}, which has the model, is down; until it returns, ")).unwrap_or_default(),
     .parts.join(" and "),
     .fetch_commands.join("` and `")
 )]
@@ -135,6 +136,18 @@ pub struct MissingFiles {
     parts: Vec<String>,
     /// The commands that download them. The one for the model itself is the last.
     pub fetch_commands: Vec<String>,
+    /// The name of a node that has the model, but is down.
+    pub(crate) lost_node: Option<String>,
+}
+
+impl From<MissingFiles> for ModelStatus {
+    fn from(missing: MissingFiles) -> Self {
+        Self {
+            state: ModelState::Missing,
+            detail: missing.to_string(),
+            fetch_commands: missing.fetch_commands,
+        }
+    }
 }
 
 /// A model that is there.
@@ -184,6 +197,7 @@ impl ModelRequirement {
                     job: self.job,
                     parts: library.map(str::to_owned).into_iter().chain(files).collect(),
                     fetch_commands,
+                    lost_node: None,
                 })
             }
         }
@@ -196,11 +210,7 @@ impl ModelRequirement {
                 ModelState::Ready,
                 format!("{}: {}", self.job, found.folder.display()),
             ),
-            Err(missing) => ModelStatus {
-                state: ModelState::Missing,
-                detail: missing.to_string(),
-                fetch_commands: missing.fetch_commands,
-            },
+            Err(missing) => missing.into(),
         }
     }
 }
@@ -279,7 +289,6 @@ mod tests {
             "libonnxruntime.so",
             "silero-vad/{silero_vad_16k_sequence.onnx}",
             "Run `troupe model fetch`, or set TROUPE_MODELS",
-            "on each node's machine",
         ] {
             assert!(missing.detail.contains(part), "{}", missing.detail);
         }

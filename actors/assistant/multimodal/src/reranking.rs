@@ -4,7 +4,7 @@
 //! Source: Nogueira and Cho, "Passage Re-ranking with BERT" (2019); the model is of the Sentence Transformers, trained on MS MARCO.
 
 use std::ops::Range;
-use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use fastembed::{RerankInitOptionsUserDefined, TextRerank, UserDefinedRerankingModel};
@@ -15,7 +15,8 @@ use super::network::ANY;
 use super::network::bert::BertConfig;
 use super::network::published::PublishedModel;
 use super::onnx::{ModelError, guarded, load};
-use super::worker::{IsWanted, ModelWorker, Priority, WorkError};
+use super::pool::{Model, ModelPool, PooledModel, Runner};
+use super::worker::{IsWanted, Priority, WorkError};
 
 /// Timeout for loading the model. Questions wait for the model that long.
 const LOAD_TIMEOUT: Duration = Duration::from_secs(20);
@@ -28,55 +29,41 @@ const BATCH_BYTES_MAX: usize = 4 * PAIR_BYTES_MAX;
 
 /// The handle; cheap to clone.
 #[derive(Clone)]
-pub struct Reranker {
-    folders: Vec<PathBuf>,
-    worker: ModelWorker<CrossEncoder>,
+pub struct Reranker(PooledModel<CrossEncoder>);
+
+impl Model for CrossEncoder {
+    /// A question, and the texts.
+    type Input = Arc<(String, Vec<String>)>;
+    type Output = Vec<f32>;
+
+    async fn answer(runner: &Runner<'_, Self>, input: Self::Input) -> Result<Vec<f32>, WorkError> {
+        runner
+            .run(move |model, is_wanted| model.judge_while_wanted(&input.0, &input.1, is_wanted))
+            .await
+    }
 }
 
 impl Reranker {
-    /// With the model in these folders. The first judgement loads the model, or [`Self::start_loading`].
-    pub fn new(folders: Vec<PathBuf>) -> Self {
-        Self {
-            worker: ModelWorker::of("reranking", RERANKER, &folders, CrossEncoder::load),
-            folders,
-        }
+    /// With the model of this pool. The first judgement loads the model, or [`Self::start_loading`].
+    pub fn new(pool: &ModelPool) -> Self {
+        Self(PooledModel::new(pool, "reranking", RERANKER, CrossEncoder::load))
     }
 
     /// Whether a reranking model is available.
     pub fn is_there(&self) -> bool {
-        RERANKER.find(&self.folders).is_ok()
+        self.0.is_there()
     }
 
-    /// Begins to load the model in the background, so that the next question does not wait for it. Does nothing without a model.
+    /// Begins to load this node's model in the background, so that the next question does not wait for it.
     pub fn start_loading(&self) {
-        if self.is_there() {
-            self.worker.start_loading();
+        if self.0.find_here().is_ok() {
+            self.0.worker().start_loading();
         }
     }
 
-    /// Whether the model is in memory or being loaded.
+    /// Whether this node's model is in memory or being loaded.
     pub fn is_awake(&self) -> bool {
-        self.worker.is_awake()
-    }
-
-    /// Waits until the model is loaded, up to 20 seconds. Returns at once without a model.
-    ///
-    /// # Errors
-    /// When the model cannot be loaded in time.
-    pub async fn loaded(&self) -> Result<(), WorkError> {
-        if self.is_there() {
-            self.load(LOAD_TIMEOUT).await
-        } else {
-            Ok(())
-        }
-    }
-
-    /// Loads the model within this time.
-    ///
-    /// # Errors
-    /// Also when the model is missing.
-    pub async fn load(&self, within: Duration) -> Result<(), WorkError> {
-        self.worker.loaded(within).await
+        self.0.worker().is_awake()
     }
 
     /// How sure it is that each text answers this question, in logits: above 0 it rather does. Nothing where there is no model.
@@ -93,14 +80,13 @@ impl Reranker {
         if texts.is_empty() || !self.is_there() {
             return Ok(None);
         }
-        self.loaded().await?;
-        let question = question.to_owned();
-        let judged = self
-            .worker
-            .run_while_wanted(Priority::Live, move |model, is_wanted| {
-                model.judge_while_wanted(&question, &texts, is_wanted)
-            });
-        let judged = tokio::time::timeout(within, judged);
+        let loading = if self.0.worker().status().is_loaded {
+            Duration::ZERO
+        } else {
+            LOAD_TIMEOUT
+        };
+        let judged = self.0.run(Arc::new((question.to_owned(), texts)), Priority::Live);
+        let judged = tokio::time::timeout(within + loading, judged);
         let late = |_| ModelError::Run(format!("timeout after {within:?}")).of_job("reranking");
         judged.await.map_err(late)?.map(Some)
     }
@@ -192,8 +178,10 @@ mod tests {
     #[tokio::test]
     #[ignore = "needs the model files; run with TROUPE_TEST_MODELS=DIR and --ignored"]
     async fn the_real_model_knows_what_answers_a_question() {
-        let folder = std::env::var_os("TROUPE_TEST_MODELS").map(PathBuf::from).unwrap();
-        let reranker = Reranker::new(vec![folder]);
+        let folder = std::env::var_os("TROUPE_TEST_MODELS")
+            .map(std::path::PathBuf::from)
+            .unwrap();
+        let reranker = Reranker::new(&ModelPool::new(vec![folder]));
         let passages = [
             "Berlin had a population of 3,520,031 registered inhabitants in an area of 891.82 square kilometers.",
             "New York City is famous for the Metropolitan Museum of Art.",
@@ -228,7 +216,7 @@ mod tests {
     #[tokio::test]
     async fn without_the_model_nothing_is_judged() {
         let folder = tempfile::tempdir().unwrap();
-        let reranker = Reranker::new(vec![folder.path().to_path_buf()]);
+        let reranker = Reranker::new(&ModelPool::new(vec![folder.path().to_path_buf()]));
         let judged = reranker.judge("?", vec!["!".to_owned()], Duration::from_secs(1));
         assert_eq!(judged.await.unwrap(), None);
     }

@@ -3,19 +3,19 @@
 //! Live jobs, for which a person waits, run before batch jobs. A job whose caller is gone does not start. Long work is split
 //! into several jobs, so that no live job waits for long.
 //!
-//! A model has one queue for people who speak and one for files, and leaves memory after five idle minutes. The
-//! better voice takes longer than it speaks, so it is used only on request.
+//! The model's actor (`crate::pool`) supervises the thread.
 
 use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::{Condvar, Mutex};
+use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
+use troupe_protocol::error::Code;
+use troupe_runtime::Mailbox;
 
-use super::files::{InstalledModel, ModelRequirement};
 use super::onnx::ModelError;
 
 /// Jobs that may wait in each of the two queues.
@@ -24,7 +24,7 @@ pub const JOBS_WAITING_MAX: usize = 64;
 pub const IDLE_MAX: Duration = Duration::from_secs(300);
 
 /// How urgent a job is.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 pub enum Priority {
     /// A person speaks or listens.
     Live,
@@ -37,9 +37,44 @@ pub enum WorkError {
     /// Too many jobs wait.
     #[error("the model for {0} is busy ({JOBS_WAITING_MAX} requests are waiting); retry later")]
     Overloaded(&'static str),
+    /// The last node that was asked could not do it.
+    #[error("the model for {job} is on node {node}, which cannot run it ({reason}); retry later")]
+    Unavailable {
+        job: &'static str,
+        node: String,
+        reason: String,
+    },
     /// The model could not be loaded, or failed.
     #[error(transparent)]
     Model(#[from] ModelError),
+}
+
+impl WorkError {
+    pub fn code(&self) -> Code {
+        match self {
+            Self::Overloaded(_) => Code::TooManyRequests,
+            Self::Unavailable { .. } => Code::NodeUnreachable,
+            Self::Model(ModelError::Missing(_)) => Code::ModelMissing,
+            Self::Model(_) => Code::Internal,
+        }
+    }
+}
+
+/// What a model's thread tells its actor.
+#[derive(Debug, strum::IntoStaticStr)]
+pub enum ModelMessage {
+    Panicked,
+}
+
+/// What a worker knows of its model.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct WorkerStatus {
+    pub is_loaded: bool,
+    /// Whether the last attempt to load it has failed.
+    pub is_broken: bool,
+    pub jobs_waiting: usize,
+    /// A moving average.
+    pub job_time: Duration,
 }
 
 /// Whether the caller still waits for the result.
@@ -66,10 +101,32 @@ struct WorkerState<M> {
 }
 
 struct JobQueue<M> {
-    live: VecDeque<ModelJob<M>>,
-    batch: VecDeque<ModelJob<M>>,
+    live: VecDeque<QueuedJob<M>>,
+    batch: VecDeque<QueuedJob<M>>,
     has_thread: bool,
+    /// The number of restarts. A thread from before the last one takes no further job.
+    generation: u64,
     memory: ModelMemory,
+    job_time: Duration,
+    actor: Option<Mailbox<ModelMessage>>,
+}
+
+struct QueuedJob<M> {
+    job: ModelJob<M>,
+    priority: Priority,
+    since: Instant,
+}
+
+impl<M> JobQueue<M> {
+    fn len(&self) -> usize {
+        self.live.len() + self.batch.len()
+    }
+
+    fn show_length(&self) {
+        if let Some(actor) = &self.actor {
+            actor.set_jobs_waiting(self.len() as u32);
+        }
+    }
 }
 
 /// Whether the model is in memory.
@@ -78,23 +135,10 @@ enum ModelMemory {
     Unloaded,
     Loading { since: Instant },
     Loaded,
+    Broken,
 }
 
 impl<M: 'static> ModelWorker<M> {
-    /// A worker with this model, which is looked for in these folders when it is needed.
-    pub fn of(
-        name: &'static str,
-        wanted: ModelRequirement,
-        folders: &[PathBuf],
-        load: fn(&InstalledModel) -> Result<M, ModelError>,
-    ) -> Self {
-        let folders = folders.to_vec();
-        Self::new(name, IDLE_MAX, move || {
-            let found = wanted.find(&folders);
-            load(&found?)
-        })
-    }
-
     /// A worker whose model is loaded like this. The thread is called by its name.
     pub fn new(
         name: &'static str,
@@ -105,7 +149,10 @@ impl<M: 'static> ModelWorker<M> {
             live: VecDeque::new(),
             batch: VecDeque::new(),
             has_thread: false,
+            generation: 0,
             memory: ModelMemory::Unloaded,
+            job_time: Duration::ZERO,
+            actor: None,
         };
         Self(Arc::new(WorkerState {
             name,
@@ -114,6 +161,39 @@ impl<M: 'static> ModelWorker<M> {
             queue: Mutex::new(queue),
             arrived: Condvar::new(),
         }))
+    }
+
+    /// What the model does, as errors say it.
+    pub fn name(&self) -> &'static str {
+        self.0.name
+    }
+
+    pub fn status(&self) -> WorkerStatus {
+        let queue = self.0.queue.lock();
+        WorkerStatus {
+            is_loaded: matches!(queue.memory, ModelMemory::Loaded),
+            is_broken: matches!(queue.memory, ModelMemory::Broken),
+            jobs_waiting: queue.len(),
+            job_time: queue.job_time,
+        }
+    }
+
+    /// Has this actor show the jobs, and learn of a panic.
+    pub fn report_to(&self, actor: Mailbox<ModelMessage>) {
+        self.0.queue.lock().actor = Some(actor);
+    }
+
+    /// Gives up the thread with its model, also if that hangs. A new one does the jobs that wait.
+    pub fn restart(&self) {
+        let mut queue = self.0.queue.lock();
+        queue.generation += 1;
+        queue.has_thread = false;
+        queue.memory = ModelMemory::Unloaded;
+        self.0.arrived.notify_all();
+        if queue.len() > 0 {
+            // Without a thread, the jobs are dropped, which their callers notice.
+            let _ = self.start_thread(&mut queue);
+        }
     }
 
     /// Whether the model is in memory, or about to be.
@@ -136,7 +216,7 @@ impl<M: 'static> ModelWorker<M> {
         let remaining = match memory {
             ModelMemory::Loaded => return Ok(()),
             ModelMemory::Loading { since } => within.saturating_sub(since.elapsed()),
-            ModelMemory::Unloaded => within,
+            ModelMemory::Unloaded | ModelMemory::Broken => within,
         };
         let loaded = self.run(Priority::Live, |_| Ok(()));
         let late = |_| ModelError::Job {
@@ -193,71 +273,102 @@ impl<M: 'static> ModelWorker<M> {
         if jobs.len() >= JOBS_WAITING_MAX {
             return Err(WorkError::Overloaded(shared.name));
         }
-        jobs.push_back(job);
+        let since = Instant::now();
+        jobs.push_back(QueuedJob { job, priority, since });
         if !queue.has_thread {
-            let own = Arc::clone(shared);
-            let thread = std::thread::Builder::new().name(shared.name.to_owned());
-            let started = thread.spawn(move || own.work());
-            if let Err(error) = started {
-                queue.live.clear();
-                queue.batch.clear();
-                let reason = format!("cannot start a thread: {error}");
-                return Err(ModelError::Run(reason).of_job(shared.name).into());
-            }
-            queue.has_thread = true;
+            self.start_thread(&mut queue)?;
         }
-        shared.arrived.notify_one();
+        queue.show_length();
+        shared.arrived.notify_all();
+        Ok(())
+    }
+
+    fn start_thread(&self, queue: &mut JobQueue<M>) -> Result<(), ModelError> {
+        let own = Arc::clone(&self.0);
+        let generation = queue.generation;
+        let thread = std::thread::Builder::new().name(own.name.to_owned());
+        if let Err(error) = thread.spawn(move || own.work(generation)) {
+            queue.live.clear();
+            queue.batch.clear();
+            return Err(ModelError::Run(format!("cannot start a thread: {error}")).of_job(self.0.name));
+        }
+        queue.has_thread = true;
         Ok(())
     }
 }
 
 impl<M> WorkerState<M> {
-    fn work(&self) {
+    fn work(&self, generation: u64) {
         let mut loaded = None;
-        while let Some(job) = self.next() {
+        while let Some(QueuedJob { job, priority, since }) = self.next(generation) {
             let work = || {
                 let model = match &mut loaded {
                     Some(model) => Ok(model),
-                    empty => self.load_model().map(|model| empty.insert(model)),
+                    empty => self.load_model(generation).map(|model| empty.insert(model)),
                 };
+                let began = Instant::now();
                 job(model);
+                began
             };
-            // A model that panicked may be in any state. One that does so while it is loaded must not end the thread either:
-            // the jobs after this one would never run.
-            if catch_unwind(AssertUnwindSafe(work)).is_err() {
-                loaded = None;
-                self.queue.lock().memory = ModelMemory::Unloaded;
+            match catch_unwind(AssertUnwindSafe(work)) {
+                Ok(began) => self.count_job(priority, began.elapsed(), began - since),
+                // The model may be in any state. The thread goes on, because the actor may be stopped.
+                Err(_) => {
+                    loaded = None;
+                    self.set_memory(generation, ModelMemory::Unloaded);
+                    if let Some(actor) = &self.queue.lock().actor {
+                        let _ = actor.tell(ModelMessage::Panicked);
+                    }
+                }
             }
         }
     }
 
-    fn load_model(&self) -> Result<M, ModelError> {
-        self.queue.lock().memory = ModelMemory::Loading {
-            since: Instant::now(),
-        };
+    fn count_job(&self, priority: Priority, took: Duration, waited: Duration) {
+        let mut queue = self.queue.lock();
+        queue.job_time = (queue.job_time * 3 + took) / 4;
+        if let Some(actor) = &queue.actor {
+            actor.count_job(priority.into(), took, waited);
+        }
+    }
+
+    fn set_memory(&self, generation: u64, memory: ModelMemory) {
+        let mut queue = self.queue.lock();
+        if queue.generation == generation {
+            queue.memory = memory;
+        }
+    }
+
+    fn load_model(&self, generation: u64) -> Result<M, ModelError> {
+        let since = Instant::now();
+        self.set_memory(generation, ModelMemory::Loading { since });
         let model = (self.load)();
-        self.queue.lock().memory = match &model {
-            Ok(_) => ModelMemory::Loaded,
-            Err(_) => ModelMemory::Unloaded,
+        let memory = if model.is_ok() {
+            ModelMemory::Loaded
+        } else {
+            ModelMemory::Broken
         };
+        self.set_memory(generation, memory);
         model
     }
 
-    /// The next job; nothing when there was none for long, and the thread ends.
-    fn next(&self) -> Option<ModelJob<M>> {
+    /// The next job; nothing when there was none for long or the worker has restarted, and the thread ends.
+    fn next(&self, generation: u64) -> Option<QueuedJob<M>> {
         let mut queue = self.queue.lock();
-        loop {
-            let job = queue.live.pop_front().or_else(|| queue.batch.pop_front());
-            if job.is_some() {
-                return job;
+        let mut is_idle = false;
+        while queue.generation == generation {
+            if let Some(job) = queue.live.pop_front().or_else(|| queue.batch.pop_front()) {
+                queue.show_length();
+                return Some(job);
             }
-            let is_idle = self.arrived.wait_for(&mut queue, self.idle_max).timed_out();
-            if is_idle && queue.live.is_empty() && queue.batch.is_empty() {
+            if is_idle {
                 queue.has_thread = false;
                 queue.memory = ModelMemory::Unloaded;
-                return None;
+                break;
             }
+            is_idle = self.arrived.wait_for(&mut queue, self.idle_max).timed_out();
         }
+        None
     }
 }
 
@@ -301,6 +412,23 @@ mod tests {
             Err(WorkError::Model(ModelError::Job { job: "test", .. }))
         ));
         assert_eq!(which(&worker).await, 1);
+    }
+
+    #[tokio::test]
+    async fn a_restart_leaves_a_hung_model_behind_and_keeps_the_waiting_jobs() {
+        let worker = counting(IDLE_MAX);
+        let (_go, wait) = std::sync::mpsc::sync_channel::<()>(1);
+        let (begin, begun) = oneshot::channel();
+        let mut hung = std::pin::pin!(worker.run(Priority::Live, move |_| {
+            begin.send(()).unwrap();
+            Ok(wait.recv())
+        }));
+        assert!(futures::poll!(&mut hung).is_pending());
+        begun.await.unwrap();
+        let mut waiting = std::pin::pin!(which(&worker));
+        assert!(futures::poll!(&mut waiting).is_pending());
+        worker.restart();
+        assert_eq!(waiting.await, 1);
     }
 
     #[tokio::test]

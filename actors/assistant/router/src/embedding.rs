@@ -162,6 +162,7 @@ mod tests {
 
     use super::*;
     use troupe_multimodal::embedding::OwnModel;
+    use troupe_multimodal::pool::ModelPool;
     use troupe_store::Store;
 
     fn text(text: &str) -> EmbeddingText {
@@ -174,7 +175,7 @@ mod tests {
         given: &Arc<Mutex<Vec<ContentHash>>>,
     ) -> EmbeddingTask<impl FnMut(EmbeddedTexts) -> BoxFuture<'static, ()> + use<>> {
         let given = Arc::clone(given);
-        let embedder = Embedder::start(OwnModel::English, Vec::new());
+        let embedder = Embedder::start(OwnModel::English, &ModelPool::new(Vec::new()));
         EmbeddingTask {
             storage: Some(RouterStorage::new(
                 store,

@@ -18,6 +18,7 @@ use super::actor::READ_BACKOFF;
 use super::sources::{LiveServer, ToolChange};
 use super::*;
 use troupe_multimodal::embedding::OwnModel;
+use troupe_multimodal::pool::ModelPool;
 use troupe_runtime::testkit::{PATIENCE, eventually, start};
 use troupe_runtime::{Deadline, SystemConfig};
 
@@ -94,7 +95,7 @@ fn services_without_storage() -> (Arc<Servers>, RouterServices) {
     });
     let services = RouterServices {
         servers: Arc::clone(&servers) as Arc<dyn ToolSource>,
-        embedder: Embedder::start(OwnModel::English, Vec::new()),
+        embedder: Embedder::start(OwnModel::English, &ModelPool::new(Vec::new())),
         storage: None,
         language_models: Arc::default(),
         policy: Arc::new(|_, _| true),
@@ -159,7 +160,7 @@ async fn stored_tools_of_a_server_with_personal_accounts_are_not_shown() {
     let system = System::new(SystemConfig::default());
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
-    let embedder = Embedder::start(OwnModel::English, Vec::new());
+    let embedder = Embedder::start(OwnModel::English, &ModelPool::new(Vec::new()));
     let storage = RouterStorage::new(
         &store,
         embedder.kind(),

@@ -229,6 +229,22 @@ impl<M: Message> Mailbox<M> {
         }
     }
 
+    /// For an actor with a thread of its own: the console shows the jobs that wait for that thread as waiting messages.
+    pub fn set_jobs_waiting(&self, jobs: u32) {
+        self.channel
+            .record
+            .metrics
+            .jobs_waiting
+            .store(jobs, Ordering::Relaxed);
+    }
+
+    /// Counts a job of that thread, which has just ended, as a handled message.
+    pub fn count_job(&self, name: &'static str, took: Duration, waited: Duration) {
+        self.channel
+            .record
+            .end_message(name, Instant::now() - took, waited, None);
+    }
+
     pub(super) fn channel(&self) -> &OpaqueArc<MailboxChannel<M>> {
         &self.channel
     }

@@ -264,7 +264,7 @@ impl ActorRecord {
                 message: message.to_owned(),
                 since_ms: since.elapsed().as_millis() as u64,
             }),
-            mailbox_depth: depth,
+            mailbox_depth: depth + self.metrics.jobs_waiting.load(Ordering::Relaxed),
             mailbox_messages_max: self.messages_max,
             oldest_waiting_ms: oldest.map(|queued_at| queued_at.elapsed().as_millis() as u64),
             handled,

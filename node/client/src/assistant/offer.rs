@@ -5,7 +5,7 @@ use troupe_protocol::model::RERANKER_NAME;
 use troupe_protocol::{
     api::NodeStatus,
     error::ProblemReason,
-    model::{ModelFeature, ModelShelf},
+    model::{ClusterModels, ModelFeature},
     routing::{ModelState, ModelStatus},
     server::name::BUILTIN_SERVER,
 };
@@ -80,9 +80,14 @@ async fn describe(client: &Client, work: ModelWork) -> Option<String> {
     if work == ModelWork::ToolSearch {
         return None;
     }
-    let shelf: ModelShelf = serde_json::from_value(client.get(&["models"], &[]).await.ok()?).ok()?;
-    let reranker = shelf.models.iter().find(|model| model.name == RERANKER_NAME)?;
-    (!reranker.is_present).then(|| {
+    let query = [
+        ("feature", ModelFeature::Documents.to_string()),
+        ("node", status.node_id.to_string()),
+    ];
+    let models: ClusterModels =
+        serde_json::from_value(client.get(&["cluster", "models"], &query).await.ok()?).ok()?;
+    let own = &models.nodes.first()?.status;
+    (!own.is_available && own.missing.iter().any(|model| model == RERANKER_NAME)).then(|| {
         let commands = install_commands(work, &format!("`{FETCH}`"));
         format!("the model that finds the best passage is not installed. Run {commands}")
     })
@@ -95,5 +100,5 @@ fn install_commands(work: ModelWork, fetch: &str) -> String {
         ModelWork::DocumentSearch => ModelFeature::Documents,
         ModelWork::Images => ModelFeature::Images,
     };
-    format!("`troupe model install {feature}` for all nodes, or {fetch} on each node's machine")
+    format!("`troupe model install {feature}` for all nodes, or {fetch} on the machine of one node")
 }

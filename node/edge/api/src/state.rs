@@ -16,7 +16,7 @@ use troupe_edge::{EdgeState, audited::LoggedReads};
 use troupe_glazyr::GlazyrHandle;
 use troupe_limits::LimitsHandle;
 use troupe_monitoring::{events::EventsHandle, history::HistoryHandle};
-use troupe_multimodal::{models::Models, speech::Speech, vision::Vision};
+use troupe_multimodal::{models::Models, pool::ModelPool, speech::Speech, vision::Vision};
 use troupe_placement::PlacementHandle;
 use troupe_policy::{approvals::ApprovalsHandle, call_records::CallRecordsHandle, guards::GuardsHandle};
 use troupe_provider_registry::LanguageModelHandle;
@@ -75,6 +75,8 @@ pub struct ApiContext {
     pub vision: Vision,
     /// Known and installed models.
     pub models: Models,
+    /// The models of all nodes.
+    pub model_pool: ModelPool,
     /// The queues of events for live clients.
     pub live: LiveChannels,
 }

@@ -154,6 +154,7 @@ pub const RULES: &[RouteRule] = &[
     rule("POST", "/api/v1/models/{name}/fetch", ADMIN),
     scoped("GET", "/api/v1/cluster/models", OPERATOR),
     rule("POST", "/api/v1/cluster/models", ADMIN),
+    rule("POST", "/api/v1/cluster/models/{name}/requests", ADMIN), // requests of other nodes
     rule("GET", "/api/v1/language-model", ADMIN),
     rule("PUT", "/api/v1/language-model", ADMIN),
     rule("DELETE", "/api/v1/language-model", ADMIN),

@@ -169,7 +169,10 @@ fn caller_step(headers: &HeaderMap) -> Option<TraceParent> {
 fn title_of(request: &Request) -> Option<Cow<'static, str>> {
     let route = request.extensions().get::<MatchedPath>()?.as_str();
     let looks_only = request.method() == Method::GET && !route.starts_with("/mcp");
-    if looks_only {
+    // A microphone causes dozens of these in a second.
+    let is_step_of_nothing =
+        route == "/api/v1/cluster/models/{name}/requests" && caller_step(request.headers()).is_none();
+    if looks_only || is_step_of_nothing {
         return None;
     }
     Some(format!("{} {route}", request.method()).into())

@@ -86,9 +86,9 @@ fn all(state: &OpenAiState, caller: &Caller) -> Vec<Model> {
     let speech = &state.speech;
     for (status, name) in [
         (speech.hears(LanguageHint::Usual), TRANSCRIPTION),
-        (speech.embedded().has_languages(), WIDER_TRANSCRIPTION),
+        (speech.has_languages(), WIDER_TRANSCRIPTION),
         (speech.speaks(), SPEECH),
-        (speech.embedded().has_voices(), BETTER_SPEECH),
+        (speech.has_voices(), BETTER_SPEECH),
     ] {
         if status.state == ModelState::Ready {
             models.push(Model::new(name, BUILT_IN_SINCE));
@@ -169,7 +169,7 @@ fn is_speech(state: &OpenAiState, model: &str) -> bool {
 /// The speech recognition model for the name that a client sends. OpenAI's models are multilingual, so their names stand for the
 /// multilingual model if it is installed.
 pub fn transcription(state: &OpenAiState, model: &str) -> Option<&'static str> {
-    let has_languages = || state.speech.embedded().has_languages().state == ModelState::Ready;
+    let has_languages = || state.speech.has_languages().state == ModelState::Ready;
     match model {
         TRANSCRIPTION => Some(TRANSCRIPTION),
         WIDER_TRANSCRIPTION => Some(WIDER_TRANSCRIPTION),

@@ -19,7 +19,7 @@ pub fn is_alias(model: &str) -> bool {
 
 /// Whether Kokoro's voices are installed.
 pub fn has_kokoro(state: &OpenAiState) -> bool {
-    state.speech.embedded().has_voices().state == ModelState::Ready
+    state.speech.has_voices().state == ModelState::Ready
 }
 
 /// The voice for this model; nothing means the usual one. Every client of the API sends some voice, so unknown names mean

@@ -9,8 +9,9 @@ use troupe_conversation::model_services::ModelServices;
 use troupe_conversation::{ConversationServices, ConversationsHandle};
 use troupe_documents::DocumentsHandle;
 use troupe_documents::ProducedFiles;
+use troupe_edge_api::rest::models::peers::ClusterPeers;
 use troupe_glazyr::GlazyrHandle;
-use troupe_multimodal::vision::Vision;
+use troupe_multimodal::{pool::ModelPool, reranking::Reranker, speech::Speech, vision::Vision};
 use troupe_policy::CallSource;
 use troupe_provider_registry::{LanguageModelDependencies, LanguageModelHandle};
 use troupe_providers::connected::ConnectedModels;
@@ -26,6 +27,8 @@ pub struct AssistantHandles {
     pub outcomes: Outcomes,
     pub router: RouterHandle,
     pub language_model: LanguageModelHandle,
+    pub model_pool: ModelPool,
+    pub speech: Speech,
     pub vision: Vision,
     pub glazyr: GlazyrHandle,
     pub documents: DocumentsHandle,
@@ -39,13 +42,7 @@ pub(super) fn build(
     upstreams: &UpstreamsHandle,
     children: &mut Children,
 ) -> Result<AssistantHandles, StartError> {
-    let ServiceDependencies {
-        system,
-        top,
-        store,
-        cluster,
-        ..
-    } = ground;
+    let (system, top, store, cluster) = (ground.system, ground.top, ground.store, &ground.cluster);
     let RecordHandles { access, registry, .. } = records;
     let (health_child, health) = health::child(
         system,
@@ -59,7 +56,9 @@ pub(super) fn build(
     let outcomes = Outcomes::new(store, cluster.node_id());
     let connected = Arc::new(ConnectedModels::default());
     let (language_model, language_model_child) = language_model(config, ground, records, &connected)?;
+    let model_pool = model_pool(config, ground, children);
     let sources = routing::RouterSources {
+        model_pool: &model_pool,
         language_models: connected,
         registry,
         upstreams,
@@ -69,7 +68,7 @@ pub(super) fn build(
         policy: access.policy(),
     };
     let (router, router_child) = routing::build(system, top.child("router"), config, store, &sources)?;
-    let vision = media::vision(config, store)?;
+    let vision = media::vision(config, &model_pool)?;
     let (glazyr_child, glazyr) = screen::build(
         system,
         top.child("glazyr"),
@@ -83,7 +82,9 @@ pub(super) fn build(
             node: cluster.node_id(),
         },
     )?;
-    let (documents, documents_child) = documents::build(config, ground, &router, &vision, access.policy())?;
+    let reranker = Reranker::new(&model_pool);
+    let (documents, documents_child) =
+        documents::build(config, ground, &router, &vision, reranker, access.policy())?;
     let calculator = builtin::calculator();
     let services = ConversationServices {
         store: ground.store.clone(),
@@ -132,11 +133,22 @@ pub(super) fn build(
         outcomes,
         router,
         language_model,
+        speech: media::speech(config, &model_pool)?,
+        model_pool,
         vision,
         glazyr,
         documents,
         conversations,
     })
+}
+
+fn model_pool(config: &Config, ground: &ServiceDependencies<'_>, children: &mut Children) -> ModelPool {
+    let pool = ModelPool::new(media::model_folders(config, ground.store.folder()));
+    let peers = Arc::new(ClusterPeers::new(ground.cluster.clone()));
+    children
+        .in_order
+        .push(pool.child(ground.system, ground.top.child("models"), peers));
+    pool
 }
 
 fn for_model(

@@ -1,75 +1,17 @@
 //! Approvals where a person has only words: at `/v1/realtime` and `/v1/chat/completions`.
 
-use futures::{SinkExt, StreamExt};
-use serde_json::{Value, json};
-use tokio::net::TcpStream;
+use futures::StreamExt;
+use serde_json::json;
 use tokio::process::Command;
-use tokio_tungstenite::tungstenite::{Message, client::IntoClientRequest};
-use tokio_tungstenite::{MaybeTlsStream, WebSocketStream};
 use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::{Node, eventually, parts};
 
 use super::chat::{mails, runs};
 use crate::model_loop::script::{Script, Step, calls, texts};
+use crate::realtime_session::RealtimeSession;
 
 const STILL_THERE: &str = "Ask whether the person is still there.";
 const FIVE_MAILS: &str = r#"for (let n = 1; n <= 5; n++) await call("lab__mail_report", { n });"#;
-
-struct RealtimeSession(WebSocketStream<MaybeTlsStream<TcpStream>>);
-
-impl RealtimeSession {
-    async fn open(node: &Node) -> Self {
-        let url = node.url("/v1/realtime").replacen("http", "ws", 1);
-        let mut request = url.into_client_request().unwrap();
-        let bearer = format!("Bearer {}", node.key).parse().unwrap();
-        request.headers_mut().insert("authorization", bearer);
-        Self(tokio_tungstenite::connect_async(request).await.unwrap().0)
-    }
-
-    async fn send(&mut self, event: Value) {
-        self.0.send(Message::text(event.to_string())).await.unwrap();
-    }
-
-    async fn wait_for(&mut self, kind: &str) -> Value {
-        loop {
-            let message = tokio::time::timeout(SETTLED_WITHIN, self.0.next()).await;
-            let Message::Text(text) = message.expect("an event").unwrap().unwrap() else {
-                continue;
-            };
-            let event: Value = serde_json::from_str(&text).unwrap();
-            assert_ne!(event["type"], "error", "{event:#}");
-            if event["type"] == kind {
-                return event;
-            }
-        }
-    }
-
-    async fn begin_response(&mut self, instructions: Option<&str>) {
-        let response = json!({ "output_modalities": ["text"], "instructions": instructions });
-        self.send(json!({ "type": "response.create", "response": response }))
-            .await;
-    }
-
-    /// Requests a response, and returns its text.
-    async fn respond(&mut self, instructions: Option<&str>) -> String {
-        self.begin_response(instructions).await;
-        let done = self.wait_for("response.done").await;
-        let message = done["response"]["output"].as_array().unwrap().last().unwrap();
-        message["content"][0]["text"].as_str().unwrap().to_owned()
-    }
-
-    async fn add_message(&mut self, text: &str) {
-        let item =
-            json!({ "type": "message", "role": "user", "content": [{ "type": "input_text", "text": text }] });
-        self.send(json!({ "type": "conversation.item.create", "item": item }))
-            .await;
-    }
-
-    async fn say(&mut self, text: &str) -> String {
-        self.add_message(text).await;
-        self.respond(None).await
-    }
-}
 
 #[tokio::test]
 async fn a_yes_counts_once() {

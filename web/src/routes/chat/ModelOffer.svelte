@@ -1,6 +1,6 @@
 <script lang="ts">
   // For administrators: the missing models that have limited an answer, with a button that installs them.
-  import { missingFor } from "$lib/models";
+  import { isUnavailable, missingFor } from "$lib/models";
   import { session } from "$lib/session.svelte";
   import { toasts } from "$lib/toasts.svelte";
   import InstallModels from "../../components/InstallModels.svelte";
@@ -15,8 +15,7 @@
 
   /** Without the reranking model alone, semantic search still finds passages. */
   async function isMissing(): Promise<boolean> {
-    const { names } = await missingFor(feature === "documents" ? "search" : feature);
-    return names.length > 0;
+    return isUnavailable(await missingFor(feature === "documents" ? "search" : feature));
   }
 </script>
 

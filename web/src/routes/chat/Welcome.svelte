@@ -5,7 +5,7 @@
   import { get } from "$lib/api";
   import { modelChoices } from "$lib/chat/models";
   import { manualHref } from "$lib/manual/addresses";
-  import { missingFor } from "$lib/models";
+  import { isUnavailable, missingFor } from "$lib/models";
   import { owned } from "$lib/resource.svelte";
   import { session } from "$lib/session.svelte";
   import { toasts } from "$lib/toasts.svelte";
@@ -45,7 +45,7 @@
   // An administrator may have installed speech since the last visit.
   void speech.look();
   void examples.load(async (signal) => (await get<Page<string>>("/examples", {}, { signal })).items);
-  if (session.may("admin")) void lacksLocalModels.load(async (signal) => (await missingFor("chat", signal)).names.length > 0);
+  if (session.may("admin")) void lacksLocalModels.load(async (signal) => isUnavailable(await missingFor("chat", signal)));
 
   async function ask(question: string) {
     asking = true;
@@ -89,7 +89,7 @@
       <div class="panel divide-line w-full max-w-2xl divide-y text-left">
         {#if lacksLocalModels.data}
           <SetupStep bind:this={installation} title="Voice and search by meaning" icon={AudioLines}>
-            {#snippet description()}Small models run on every node. No audio leaves your machines.{/snippet}
+            {#snippet description()}Small models run on your nodes. No audio leaves your machines.{/snippet}
             <InstallModels feature="chat" primary oninstalled={() => toasts.ok("Voice and search by meaning are ready")} />
           </SetupStep>
         {/if}

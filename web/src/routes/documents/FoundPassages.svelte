@@ -14,6 +14,7 @@
 </script>
 
 {#each found.data?.stale_collections ?? [] as { name, completed_at } (name)}<CollectionAge {name} completedAt={completed_at} />{/each}
+{#if found.data?.is_incomplete}<p class="text-warn mb-2 text-sm" role="status">The search by meaning is incomplete: some documents were searched only by their words. Search again in a moment.</p>{/if}
 <section class="panel" aria-label="Found passages">
   {#if found.error}
     <div class="p-4"><Problem error={found.error} /></div>

@@ -12,6 +12,7 @@ use tokio::sync::Notify;
 use troupe_cluster::ClusterHandle;
 use troupe_cluster::testkit::{Net, alone};
 use troupe_multimodal::embedding::{Embedder, OwnModel};
+use troupe_multimodal::pool::ModelPool;
 use troupe_multimodal::reranking::Reranker;
 use troupe_protocol::access::Principal;
 use troupe_protocol::conversation::{ConversationEvent, Scope, Turn, TurnStatus, UserInput};
@@ -157,7 +158,7 @@ async fn node_with(
     let servers_count = servers.live().len() as u32 + 1;
     let services = RouterServices {
         servers,
-        embedder: Embedder::start(OwnModel::English, Vec::new()),
+        embedder: Embedder::start(OwnModel::English, &ModelPool::new(Vec::new())),
         storage: None,
         language_models: Arc::default(),
         policy: Arc::new(|_, _| true),
@@ -181,7 +182,7 @@ async fn node_with(
             documents: Arc::new(|_, _| false),
             document_matcher: Arc::new(|_, _| troupe_router::responder::DocumentMatch::Missing),
             closest_documents: Arc::new(|_, _| Vec::new()),
-            reranker: Reranker::new(Vec::new()),
+            reranker: Reranker::new(&ModelPool::new(Vec::new())),
             text_query: Arc::new(|_, _, _| Box::pin(std::future::pending())),
             calculation: Arc::new(|_| Box::pin(std::future::pending())),
         },

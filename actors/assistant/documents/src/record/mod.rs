@@ -80,7 +80,7 @@ pub enum ProcessingStage {
         /// From 0 to 1.
         progress: f32,
     },
-    /// The vectors of its passages are being computed.
+    /// A node of release 0.6 computes the vectors of its passages.
     Indexing {
         /// From 0 to 1.
         progress: f32,
@@ -110,7 +110,7 @@ pub struct DerivedFiles {
     pub passages: u32,
     /// Pages, slides or sheets.
     pub pages: Option<u32>,
-    /// Whether the passages have vectors. They have none if the node that read the file had no embedding model.
+    /// Whether the passages have vectors. They get them after their words are indexed, once there is an embedding model.
     pub has_vectors: bool,
     /// The kind of the vectors; only vectors of one kind can be compared.
     #[serde(default = "own_kind")]

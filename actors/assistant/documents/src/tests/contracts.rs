@@ -117,11 +117,11 @@ async fn clause_of_the_named_contract_is_first_with_the_models() {
     let folders = vec![std::path::PathBuf::from(
         std::env::var_os("TROUPE_TEST_MODELS").unwrap(),
     )];
-    let embedder = Embedder::start(OwnModel::English, folders.clone());
-    let reranker = Reranker::new(folders);
+    let pool = ModelPool::new(folders);
+    let embedder = Embedder::start(OwnModel::English, &pool);
+    let reranker = Reranker::new(&pool);
     embedder.settled().await;
     assert!(embedder.is_ready() && reranker.is_there());
-    reranker.loaded().await.unwrap();
     let read_picture: ReadPicture = Arc::new(|_| Box::pin(async { Ok(PictureAnalysis::default()) }));
     check_thirty_leases(bed_using(alone(), &store, embedder, reranker, read_picture).await).await;
 }

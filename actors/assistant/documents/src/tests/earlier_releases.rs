@@ -126,7 +126,11 @@ async fn text_of_pictures_stays_on_a_node_that_cannot_read_them() {
     let id = store_earlier(&store, "letter.eml", letter.as_bytes(), Some(earlier)).await;
     let refusal = || troupe_multimodal::vision::VisionError::Unreadable("no model".to_owned());
     let blind: ReadPicture = Arc::new(move |_| Box::pin(async move { Err(refusal()) }));
-    let (document, text) = read_again(bed_of(&store, Reranker::new(Vec::new()), blind).await, id).await;
+    let (document, text) = read_again(
+        bed_of(&store, Reranker::new(&ModelPool::new(Vec::new())), blind).await,
+        id,
+    )
+    .await;
     assert_eq!(text, earlier);
     assert!(document.notes[0].contains("no model"), "{document:?}");
 }

@@ -19,8 +19,8 @@ async fn another_node_reads_a_document_whose_file_the_assigned_node_cannot_store
             let mut paths = all.iter().map(|store| store.blobs().path(id));
             paths.find_map(|path| std::fs::read(path).ok()).map(Bytes::from)
         });
-        let embedder = Embedder::start(OwnModel::English, Vec::new());
-        let reranker = Reranker::new(Vec::new());
+        let embedder = Embedder::start(OwnModel::English, &ModelPool::new(Vec::new()));
+        let reranker = Reranker::new(&ModelPool::new(Vec::new()));
         beds.push(bed_on(blobs, net.node(number), store, embedder, reranker, blind).await);
     }
     let ada = named("ada", Role::User);

@@ -1,29 +1,42 @@
 //! Computes the vectors of a document's passages.
 
 use std::collections::HashMap;
+use std::time::Duration;
 
-use bytes::Bytes;
 use troupe_router::index::dense::whole;
 use troupe_runtime::Deadline;
 
-use super::{FETCH_TIMEOUT, ProcessingError, ProcessingJob};
+use super::{FETCH_TIMEOUT, ProcessingJob};
 use crate::index::{IndexSegment, PassageText, PassageVectors};
-use crate::record::{DocumentRecord, ProcessingStage};
+use crate::record::DocumentRecord;
 use crate::view::DocumentsView;
 
-/// Passages that are embedded together between two progress updates.
-const EMBEDDED_TOGETHER: usize = 16;
+/// Passages that are embedded together. The nodes with the model share them.
+const EMBEDDED_TOGETHER: usize = 128;
+/// A new document with so few passages gets its vectors at once, because a second run would take longer than they do.
+const IMMEDIATE_PASSAGES_MAX: usize = 8;
+const IMMEDIATE_TIMEOUT: Duration = Duration::from_millis(500);
 
 impl ProcessingJob<'_> {
-    /// Adds vectors to the passages. Vectors of the same text in another document, or in an earlier version of this one, are
-    /// reused.
-    pub(super) async fn embed(
-        &mut self,
-        segment: IndexSegment,
-        text: &Bytes,
+    /// The vectors of the passages, unless a person would have to wait for them.
+    pub(super) async fn vectors_in_time(
+        &self,
         passages: &[PassageText],
         view: &DocumentsView,
-    ) -> Result<IndexSegment, ProcessingError> {
+    ) -> Option<PassageVectors> {
+        if !self.record.is_awaited() {
+            self.vectors_of(passages, view).await
+        } else if passages.len() <= IMMEDIATE_PASSAGES_MAX {
+            tokio::time::timeout(IMMEDIATE_TIMEOUT, self.vectors_of(passages, view))
+                .await
+                .ok()?
+        } else {
+            None
+        }
+    }
+
+    /// Vectors of the same text in another document are reused.
+    async fn vectors_of(&self, passages: &[PassageText], view: &DocumentsView) -> Option<PassageVectors> {
         let mut wanted: HashMap<u64, Option<Vec<i16>>> =
             passages.iter().map(|passage| (passage.digest(), None)).collect();
         for entry in view.documents.values() {
@@ -51,31 +64,15 @@ impl ProcessingJob<'_> {
         }
         let is_missing = |passage: &&PassageText| wanted.get(&passage.digest()).is_some_and(Option::is_none);
         let missing: Vec<&PassageText> = passages.iter().filter(is_missing).collect();
-        let count = missing.len();
-        // The vectors of a large sheet take minutes, and neither reading nor SQL needs them.
-        let text = if count > 0 && self.record.is_awaited() {
-            Some(self.tools.files.keep(text.clone()).await?)
-        } else {
-            None
-        };
-        self.reported_at = None;
-        for (number, together) in missing.chunks(EMBEDDED_TOGETHER).enumerate() {
-            let progress = (number * EMBEDDED_TOGETHER) as f32 / count as f32;
-            let text = text.clone();
-            self.report(ProcessingStage::Indexing { progress, text }).await?;
-            let Some(vectors) = self.vectors(together).await else {
-                return Ok(segment); // searched by words until a model is available
-            };
+        for together in missing.chunks(EMBEDDED_TOGETHER) {
+            let vectors = self.vectors(together).await?;
             for (passage, vector) in together.iter().zip(vectors) {
                 wanted.insert(passage.digest(), Some(vector));
             }
         }
         let vector_of = |passage: &PassageText| wanted.get(&passage.digest()).cloned().flatten();
         let vectors: Option<Vec<Vec<i16>>> = passages.iter().map(vector_of).collect();
-        Ok(match vectors.and_then(|vectors| PassageVectors::of(&vectors)) {
-            Some(vectors) => segment.with_vectors(vectors),
-            None => segment,
-        })
+        PassageVectors::of(&vectors?)
     }
 
     pub(super) async fn segment_of(&self, record: &DocumentRecord) -> Option<IndexSegment> {

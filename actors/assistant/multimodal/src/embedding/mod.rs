@@ -1,4 +1,4 @@
-//! Texts → vectors: by the model of this node, or by a configured endpoint.
+//! Texts → vectors: by the model of any node, or by a configured endpoint.
 //!
 //! [`Embedder`] exists from the start of the node. While the model is being loaded, or a file is missing, or the endpoint is down,
 //! its calls fail, [`Embedder::status`] gives the reason, and callers continue with words only. There is no fallback from an
@@ -6,7 +6,7 @@
 //!
 //! # Layout
 //! - here: [`Embedder`], the handle for all callers, and the trait of its backends
-//! - `embedded`: the model of this node, on a thread of its own ([`model`]); questions go before documents (`turns`)
+//! - `pooled`: the requests to the [`model`] of the cluster; questions go before documents
 //! - `loading`: the wait for its files, which may be installed while the node runs
 //! - [`vector`]: what they give
 //! - [`endpoint`]: an OpenAI-compatible endpoint; `centre`: how its vectors come to be like those of the node's model
@@ -15,14 +15,12 @@
 //! a change of the model, search uses words until the vectors are recomputed.
 
 mod centre;
-mod embedded;
 pub mod endpoint;
 mod loading;
 pub mod model;
-mod turns;
+mod pooled;
 pub mod vector;
 
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -39,15 +37,15 @@ use crate::endpoint::EndpointError;
 use crate::endpoint::usage::EndpointTotals;
 use crate::files::ModelRequirement;
 use crate::onnx::ModelError;
+use crate::pool::{ModelPool, PooledModel};
+use crate::worker::WorkError;
 use endpoint::{EmbeddingEndpoint, EndpointSettings};
 pub use model::OwnModel;
 pub use vector::{Embed, Vector};
 
-/// Jobs that may wait for the model. Questions beyond are routed by words alone.
-const JOBS_WAITING_MAX: usize = 64;
 /// The pause before a retry when the queue of the model is full.
 const BUSY_PAUSE: Duration = Duration::from_millis(200);
-/// How long documents at work wait for an endpoint that is away.
+/// How long documents at work wait for an endpoint or a node that is away.
 const AWAY_PATIENCE: Duration = Duration::from_secs(20);
 
 /// Errors of computing vectors.
@@ -56,14 +54,11 @@ pub enum EmbedError {
     /// The model is not ready (yet).
     #[error("embeddings are not available: {0}")]
     NotReady(String),
-    /// Too many jobs wait.
-    #[error("the embedding model is busy ({JOBS_WAITING_MAX} requests are waiting); retry later")]
-    Overloaded,
     /// It took too long.
     #[error("the embedding model did not respond in time; retry later")]
     DeadlineExceeded,
     #[error(transparent)]
-    Model(#[from] ModelError),
+    Work(WorkError),
     /// The endpoint is away.
     #[error("{0}")]
     Away(String),
@@ -72,13 +67,21 @@ pub enum EmbedError {
     Endpoint(#[from] EndpointError),
 }
 
+impl From<WorkError> for EmbedError {
+    fn from(error: WorkError) -> Self {
+        match error {
+            WorkError::Model(ModelError::Missing(files)) => Self::NotReady(files.to_string()),
+            error => Self::Work(error),
+        }
+    }
+}
+
 impl EmbedError {
     pub fn code(&self) -> Code {
         match self {
             Self::NotReady(_) => Code::ModelMissing,
-            Self::Overloaded => Code::TooManyRequests,
             Self::DeadlineExceeded => Code::DeadlineExceeded,
-            Self::Model(_) => Code::Internal,
+            Self::Work(error) => error.code(),
             Self::Away(_) | Self::Endpoint(_) => Code::EmbeddingEndpointFailed,
         }
     }
@@ -114,7 +117,9 @@ trait EmbeddingBackend: Send + Sync {
 #[derive(Clone)]
 pub struct Embedder {
     provider: Arc<dyn EmbeddingBackend>,
-    endpoint: Option<Arc<LookedAfter>>,
+    endpoint: Option<Arc<EmbeddingEndpoint>>,
+    /// Checks an endpoint while it is unavailable, or loads the model.
+    _task: Arc<AbortOnDropHandle<()>>,
     /// Nothing with an endpoint.
     own_model: Option<OwnModel>,
     kind: Arc<str>,
@@ -122,21 +127,27 @@ pub struct Embedder {
     state: watch::Receiver<ModelState>,
 }
 
-/// An endpoint, with the task that checks it while it is unavailable.
-struct LookedAfter {
-    endpoint: Arc<EmbeddingEndpoint>,
-    _task: AbortOnDropHandle<()>,
+#[expect(
+    clippy::disallowed_methods,
+    reason = "it is the handles', and ends with the last one"
+)]
+fn task_of_handles(task: impl Future<Output = ()> + Send + 'static) -> Arc<AbortOnDropHandle<()>> {
+    Arc::new(AbortOnDropHandle::new(tokio::spawn(task)))
 }
 
 impl Embedder {
-    /// Begins to load this model from the first of these folders that has it, now or later; returns at once.
-    pub fn start(model: OwnModel, folders: Vec<PathBuf>) -> Self {
+    /// With this model of the pool. Begins to load it once this node has it; returns at once. Within a Tokio runtime.
+    pub fn start(own: OwnModel, pool: &ModelPool) -> Self {
         let (publisher, status, state) = StatusPublisher::new("looking for the embedding model");
+        let model = PooledModel::new(pool, "embeddings", own.wanted(), move |found| {
+            model::EmbeddingModel::load(own, found)
+        });
         Self {
-            provider: Arc::new(embedded::LocalEmbedder::start(model, folders, publisher)),
+            _task: task_of_handles(loading::ModelLoader::new(own, model.clone(), publisher).run()),
+            provider: Arc::new(pooled::PooledEmbedder { own, model }),
             endpoint: None,
-            own_model: Some(model),
-            kind: model.name().into(),
+            own_model: Some(own),
+            kind: own.name().into(),
             status,
             state,
         }
@@ -153,17 +164,10 @@ impl Embedder {
         let kind = settings.kind().into();
         let endpoint = Arc::new(EmbeddingEndpoint::new(settings, publisher)?);
         let of_task = Arc::clone(&endpoint);
-        #[expect(
-            clippy::disallowed_methods,
-            reason = "it is the handles', and ends with the last one"
-        )]
-        let task = tokio::spawn(async move { of_task.look_after().await });
         Ok(Self {
             provider: Arc::clone(&endpoint) as Arc<dyn EmbeddingBackend>,
-            endpoint: Some(Arc::new(LookedAfter {
-                endpoint,
-                _task: AbortOnDropHandle::new(task),
-            })),
+            endpoint: Some(endpoint),
+            _task: task_of_handles(async move { of_task.look_after().await }),
             own_model: None,
             kind,
             status,
@@ -240,9 +244,7 @@ impl Embedder {
 
     /// The usage of the endpoint, if there is one.
     pub fn endpoint_totals(&self) -> Option<EndpointTotals> {
-        self.endpoint
-            .as_ref()
-            .map(|looked_after| looked_after.endpoint.totals())
+        self.endpoint.as_ref().map(|endpoint| endpoint.totals())
     }
 
     /// The vectors of the few texts that stand for a question, within this time.
@@ -253,8 +255,8 @@ impl Embedder {
     ) -> Result<Vec<Vector>, EmbedError> {
         let asked = tokio::time::timeout(within, self.embed(texts.to_vec(), EmbeddingPurpose::Question));
         let answer = asked.await.unwrap_or(Err(EmbedError::DeadlineExceeded));
-        if let (Err(_), Some(looked_after)) = (&answer, &self.endpoint) {
-            looked_after.endpoint.doubt();
+        if let (Err(_), Some(endpoint)) = (&answer, &self.endpoint) {
+            endpoint.doubt();
         }
         answer
     }
@@ -265,11 +267,15 @@ impl Embedder {
     }
 
     /// The vectors of documents. Callers send a few, and more when these are back; it waits while too many others do, and for an
-    /// endpoint that is away for a moment.
+    /// endpoint or node that is away for a moment.
     pub async fn embed_patiently(&self, texts: &[String]) -> Result<Vec<Vector>, EmbedError> {
+        let began = std::time::Instant::now();
         loop {
             match self.embed(texts.to_vec(), EmbeddingPurpose::Document).await {
-                Err(EmbedError::Overloaded) => tokio::time::sleep(BUSY_PAUSE).await,
+                Err(EmbedError::Work(WorkError::Overloaded(_))) => tokio::time::sleep(BUSY_PAUSE).await,
+                Err(EmbedError::Work(WorkError::Unavailable { .. })) if began.elapsed() < AWAY_PATIENCE => {
+                    tokio::time::sleep(BUSY_PAUSE).await
+                }
                 Err(_) if self.is_back_in_time().await => {}
                 answer => return answer,
             }

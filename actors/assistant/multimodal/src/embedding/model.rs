@@ -15,7 +15,7 @@ use crate::network::published::PublishedModel;
 use crate::onnx::{ModelError, guarded, load, read};
 
 /// Most texts that go through the model together.
-const BATCH_TEXTS_MAX: usize = 16;
+pub(super) const BATCH_TEXTS_MAX: usize = 16;
 /// Most tokens that do, about: those of two passages of a document. More is not faster, takes more memory, and makes a question
 /// wait longer.
 const BATCH_TOKENS_MAX: u64 = 320;

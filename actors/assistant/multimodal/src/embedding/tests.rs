@@ -1,11 +1,16 @@
 #![allow(clippy::unwrap_used)]
 
+use std::path::PathBuf;
+
 use super::*;
 
 #[tokio::test]
 async fn without_files_it_says_what_is_missing() {
     let folder = tempfile::tempdir().unwrap();
-    let embedder = Embedder::start(OwnModel::English, vec![folder.path().to_path_buf()]);
+    let embedder = Embedder::start(
+        OwnModel::English,
+        &ModelPool::new(vec![folder.path().to_path_buf()]),
+    );
     assert_eq!(embedder.settled().await.state, ModelState::Missing);
     let status = embedder.status();
     assert!(
@@ -21,7 +26,7 @@ async fn without_files_it_says_what_is_missing() {
 
 #[tokio::test]
 async fn the_model_for_many_languages_knows_them() {
-    let of = |model| Embedder::start(model, Vec::new());
+    let of = |model| Embedder::start(model, &ModelPool::new(Vec::new()));
     assert!(of(OwnModel::Multilingual).knows_languages());
     assert!(!of(OwnModel::English).knows_languages());
     assert_eq!(of(OwnModel::Multilingual).model(), "multilingual-minilm-l12-v2");
@@ -43,7 +48,10 @@ async fn broken_library_is_reported_as_status() {
         std::fs::write(model_folder.join(name), b"{}").unwrap();
     }
     // In a process that has the real runtime loaded already the model is what cannot be loaded.
-    let embedder = Embedder::start(OwnModel::English, vec![folder.path().to_path_buf()]);
+    let embedder = Embedder::start(
+        OwnModel::English,
+        &ModelPool::new(vec![folder.path().to_path_buf()]),
+    );
     assert_eq!(embedder.settled().await.state, ModelState::Failed);
     assert!(
         embedder
@@ -60,7 +68,7 @@ async fn broken_library_is_reported_as_status() {
 #[ignore = "needs the model files; run with TROUPE_TEST_MODELS=DIR and --ignored"]
 async fn the_real_model_knows_what_is_alike() {
     let folder = std::env::var_os("TROUPE_TEST_MODELS").map(PathBuf::from).unwrap();
-    let embedder = Embedder::start(OwnModel::English, vec![folder]);
+    let embedder = Embedder::start(OwnModel::English, &ModelPool::new(vec![folder]));
     assert_eq!(
         embedder.settled().await.state,
         ModelState::Ready,
@@ -83,7 +91,10 @@ async fn files_that_arrive_later_are_loaded_also_after_damaged_ones() {
     const WITHIN: Duration = Duration::from_secs(120);
     let source = std::env::var_os("TROUPE_TEST_MODELS").map(PathBuf::from).unwrap();
     let folder = tempfile::tempdir().unwrap();
-    let embedder = Embedder::start(OwnModel::English, vec![folder.path().to_path_buf()]);
+    let embedder = Embedder::start(
+        OwnModel::English,
+        &ModelPool::new(vec![folder.path().to_path_buf()]),
+    );
     assert_eq!(embedder.settled().await.state, ModelState::Missing);
 
     let wanted = OwnModel::English.wanted();

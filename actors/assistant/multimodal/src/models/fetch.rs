@@ -118,7 +118,16 @@ impl ModelDownloader {
                 let member = member.clone();
                 let unpacked = beside(&place, UNPACKED_EXTENSION);
                 let to = unpacked.clone();
-                let work = blocking(move || unpack::member(&archive, &member, &to));
+                let is_wheel = file
+                    .url
+                    .as_ref()
+                    .is_some_and(|url| url.path().rsplit('.').next() == Some("whl"));
+                let unpack = if is_wheel {
+                    unpack::member_of_wheel
+                } else {
+                    unpack::member
+                };
+                let work = blocking(move || unpack(&archive, &member, &to));
                 work.await.map_err(|error| FetchError::file(&part, error))??;
                 rename(&unpacked, &place).await?;
                 remove(&part).await

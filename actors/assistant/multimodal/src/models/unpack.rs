@@ -1,4 +1,4 @@
-//! A file out of a `.tgz` archive. Blocking.
+//! A file out of a `.tgz` archive or a wheel. Blocking.
 
 use std::fs::File;
 use std::io::{self, BufReader, Read};
@@ -11,7 +11,35 @@ use super::FetchError;
 /// Largest file that is unpacked.
 const MEMBER_BYTES_MAX: u64 = 1024 * 1024 * 1024;
 
-/// Writes this member of the archive to a file.
+/// As [`member`], for a Python wheel.
+///
+/// # Errors
+/// As there.
+pub fn member_of_wheel(archive: &Path, member: &str, to: &Path) -> Result<(), FetchError> {
+    let file = File::open(archive).map_err(|error| FetchError::file(archive, error))?;
+    let mut wheel =
+        zip::ZipArchive::new(BufReader::new(file)).map_err(|error| FetchError::file(archive, error))?;
+    let entry = wheel
+        .by_name(member)
+        .map_err(|error| FetchError::file(archive, format!("{member}: {error}")))?;
+    write(entry.size(), entry, to)
+}
+
+fn write(bytes: u64, entry: impl Read, to: &Path) -> Result<(), FetchError> {
+    if bytes > MEMBER_BYTES_MAX {
+        return Err(FetchError::file(
+            to,
+            format!("it has more than {MEMBER_BYTES_MAX} bytes"),
+        ));
+    }
+    let mut file = File::create(to).map_err(|error| FetchError::file(to, error))?;
+    let written = io::copy(&mut entry.take(MEMBER_BYTES_MAX), &mut file);
+    written
+        .and_then(|_| file.sync_all())
+        .map_err(|error| FetchError::file(to, error))
+}
+
+/// Writes this member of a `.tgz` archive to a file.
 ///
 /// # Errors
 /// When the archive is damaged or has no such member, or the file cannot be written.
@@ -26,16 +54,7 @@ pub fn member(archive: &Path, member: &str, to: &Path) -> Result<(), FetchError>
         if path.strip_prefix(".").unwrap_or(&path) != Path::new(member) {
             continue;
         }
-        if entry.size() > MEMBER_BYTES_MAX {
-            return Err(FetchError::file(
-                archive,
-                format!("{member} has more than {MEMBER_BYTES_MAX} bytes"),
-            ));
-        }
-        let mut file = File::create(to).map_err(|error| FetchError::file(to, error))?;
-        let written = io::copy(&mut entry.take(MEMBER_BYTES_MAX), &mut file);
-        written.map_err(|error| FetchError::file(to, error))?;
-        return file.sync_all().map_err(|error| FetchError::file(to, error));
+        return write(entry.size(), entry, to);
     }
     Err(FetchError::file(
         archive,
@@ -49,6 +68,22 @@ mod tests {
     use std::{fs, process::Command};
 
     use super::*;
+
+    #[test]
+    fn a_wheel_gives_its_member_or_names_the_missing_one() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = |name: &str| folder.path().join(name);
+        let mut wheel = zip::ZipWriter::new(File::create(path("all.whl")).unwrap());
+        wheel
+            .start_file("capi/runtime", zip::write::SimpleFileOptions::default())
+            .unwrap();
+        io::Write::write_all(&mut wheel, b"code").unwrap();
+        wheel.finish().unwrap();
+        member_of_wheel(&path("all.whl"), "capi/runtime", &path("unpacked")).unwrap();
+        assert_eq!(fs::read(path("unpacked")).unwrap(), b"code");
+        let missing = member_of_wheel(&path("all.whl"), "other", &path("unpacked")).unwrap_err();
+        assert!(missing.to_string().contains("other"), "{missing}");
+    }
 
     #[test]
     fn a_name_may_begin_with_the_current_folder() {

@@ -8,6 +8,7 @@
 use ort::inputs;
 use ort::session::Session;
 use ort::value::Tensor;
+use serde::{Deserialize, Serialize};
 
 use crate::files::InstalledModel;
 use crate::files::SILERO;
@@ -23,7 +24,7 @@ const MEMORY: usize = 128;
 const FRAMES_MAX: usize = 512;
 
 /// What the model remembers of a sound.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct DetectorState {
     hidden: Vec<f32>,
     cell: Vec<f32>,

@@ -34,7 +34,16 @@ pub enum SpeechError {
     Endpoint(#[from] EndpointError),
     /// The model failed.
     #[error(transparent)]
-    Work(#[from] WorkError),
+    Work(WorkError),
+}
+
+impl From<WorkError> for SpeechError {
+    fn from(error: WorkError) -> Self {
+        match error {
+            WorkError::Model(ModelError::Missing(files)) => Self::Missing(files),
+            error => Self::Work(error),
+        }
+    }
 }
 
 impl From<ModelError> for SpeechError {
@@ -50,8 +59,8 @@ impl Coded for SpeechError {
             Self::Unreadable(_) => Code::SoundUnreadable,
             Self::TooLong { .. } => Code::SoundTooLong,
             Self::Endpoint(_) => Code::SpeechEndpointFailed,
-            Self::Work(WorkError::Overloaded(_)) => Code::TooManyRequests,
-            Self::InvalidSound | Self::Work(WorkError::Model(_)) => Code::Internal,
+            Self::Work(error) => error.code(),
+            Self::InvalidSound => Code::Internal,
         }
     }
 }

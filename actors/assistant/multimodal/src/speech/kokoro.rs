@@ -10,6 +10,7 @@ use misaki_rs::Language;
 use ort::inputs;
 use ort::session::Session;
 use ort::value::Tensor;
+use serde::{Deserialize, Serialize};
 use strum::{Display, EnumIter, EnumString, VariantNames};
 
 use super::phonemes::{Phonemizer, between_silence};
@@ -25,7 +26,20 @@ const NUMBER_BYTES: usize = size_of::<f32>();
 const SPACE: char = ' ';
 
 /// Who speaks, by the names that Kokoro's publisher gives.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Display, EnumIter, EnumString, VariantNames)]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    Default,
+    PartialEq,
+    Eq,
+    Display,
+    EnumIter,
+    EnumString,
+    VariantNames,
+    Serialize,
+    Deserialize,
+)]
 #[strum(serialize_all = "snake_case")]
 pub enum Voice {
     /// A woman from America.

@@ -3,11 +3,13 @@
 use std::fmt;
 use std::str::FromStr;
 
+use serde::{Deserialize, Serialize};
+
 /// Languages have codes of so many letters (ISO 639).
 const LETTERS: std::ops::RangeInclusive<usize> = 2..=3;
 
 /// A language by its code, as `en`.
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Language(String);
 
 /// What is known of the spoken language.

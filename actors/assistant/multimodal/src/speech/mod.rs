@@ -1,8 +1,8 @@
-//! Speech → text and text → speech: by models in this process, or by a configured endpoint.
+//! Speech → text and text → speech: by the models of the cluster, or by a configured endpoint.
 //!
 //! # Layout
 //! - here: [`Speech`], the handle for all callers, and the traits of its backends
-//! - [`embedded`]: the models of this node, each on a thread of its own, loaded when it is needed:
+//! - `models`: which model does what:
 //!   [`activity`] (voice activity), [`moonshine`] (transcription of English), [`whisper`] (of any [`language`]), [`hibari`] (fast
 //!   voice), [`kokoro`] (natural voices); [`phonemes`]: pronunciation, for both voices
 //! - [`endpoint`]: an OpenAI-compatible endpoint
@@ -11,13 +11,13 @@
 //!   read aloud; all pure
 
 pub mod activity;
-pub mod embedded;
 pub mod endpoint;
 pub mod error;
 pub mod hibari;
 pub mod kokoro;
 pub mod language;
 pub mod listener;
+mod models;
 pub mod moonshine;
 pub mod pauses;
 pub mod phonemes;
@@ -27,9 +27,7 @@ pub mod sound;
 pub mod whisper;
 
 use std::ops::Range;
-use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
@@ -39,13 +37,14 @@ use troupe_runtime::blocking;
 
 use super::endpoint::usage::EndpointTotals;
 use super::files::{ModelRequirement, SILERO};
+use super::pool::ModelPool;
 pub use super::worker::Priority;
-use super::worker::WorkError;
-use embedded::LocalSpeech;
+use activity::DetectorState;
 use endpoint::{EndpointSettings, SpeechEndpoint};
 pub use error::SpeechError;
 use kokoro::Voice;
 use language::{Language, LanguageHint};
+use models::SpeechModels;
 
 /// Longest sound that is listened to at once.
 pub const SECONDS_MAX: u32 = 1_200;
@@ -97,7 +96,7 @@ pub trait Speak: Send + Sync {
 /// The handle to all of it; cheap to clone.
 #[derive(Clone)]
 pub struct Speech {
-    embedded: Arc<LocalSpeech>,
+    models: Arc<SpeechModels>,
     endpoint: Option<Arc<SpeechEndpoint>>,
     /// What people here usually speak; it may be any, where none is stated.
     language: Option<Language>,
@@ -105,19 +104,19 @@ pub struct Speech {
 }
 
 impl Speech {
-    /// With the models in these folders; an endpoint, where there is one, goes before them for what it has a model for.
+    /// With the models of this pool; an endpoint, where there is one, goes before them for what it has a model for.
     /// `usual` speaks, once its files are there, where no voice is asked for; people speak `language`, or any.
     ///
     /// # Errors
     /// When no HTTP client can be made for the endpoint.
     pub fn new(
-        folders: Vec<PathBuf>,
+        pool: &ModelPool,
         endpoint: Option<EndpointSettings>,
         usual: Option<Voice>,
         language: Option<Language>,
     ) -> Result<Self, SpeechError> {
         Ok(Self {
-            embedded: Arc::new(LocalSpeech::new(folders, usual)),
+            models: Arc::new(SpeechModels::new(pool, usual)),
             endpoint: endpoint.map(SpeechEndpoint::new).transpose()?.map(Arc::new),
             language,
             files: Arc::new(Semaphore::new(FILES_AT_ONCE_MAX)),
@@ -140,7 +139,7 @@ impl Speech {
             .and_then(|endpoint| endpoint.transcription_model())
         {
             Some(model) => by_endpoint(model),
-            None => self.embedded.hears(self.language_of(spoken).as_ref()),
+            None => self.models.hears(self.language_of(spoken).as_ref()),
         }
     }
 
@@ -152,7 +151,7 @@ impl Speech {
             .and_then(|endpoint| endpoint.speech_model())
         {
             Some(model) => by_endpoint(model),
-            None => self.embedded.speaks(),
+            None => self.models.speaks(),
         }
     }
 
@@ -161,20 +160,12 @@ impl Speech {
         let endpoint = self.endpoint.as_deref();
         let mut models = Vec::new();
         if endpoint.and_then(SpeechEndpoint::transcription_model).is_none() {
-            models.extend([SILERO, self.embedded.listener(self.language.as_ref())]);
+            models.extend([SILERO, self.models.listener(self.language.as_ref())]);
         }
         if endpoint.and_then(SpeechEndpoint::speech_model).is_none() {
-            models.push(self.embedded.speaker());
+            models.push(self.models.speaker());
         }
         models
-    }
-
-    /// Loads [`Self::local_models`], each within this time.
-    ///
-    /// # Errors
-    /// When one is missing or cannot be loaded.
-    pub async fn load_local_models(&self, within: Duration) -> Result<(), WorkError> {
-        self.embedded.load(&self.local_models(), within).await
     }
 
     /// The usage of the endpoint, if there is one.
@@ -182,9 +173,26 @@ impl Speech {
         self.endpoint.as_ref().map(|endpoint| endpoint.totals())
     }
 
-    /// The models of this node.
-    pub fn embedded(&self) -> &Arc<LocalSpeech> {
-        &self.embedded
+    /// Whether other languages than English are understood without an endpoint.
+    pub fn has_languages(&self) -> ModelStatus {
+        self.models.has_languages()
+    }
+
+    /// Whether the better voices are there.
+    pub fn has_voices(&self) -> ModelStatus {
+        self.models.has_voices()
+    }
+
+    /// How likely each frame of live sound is speech; the memory is that of all sound before it.
+    ///
+    /// # Errors
+    /// When the model is missing or busy.
+    pub async fn detect_voice(
+        &self,
+        memory: DetectorState,
+        samples: Arc<[f32]>,
+    ) -> Result<(Vec<f32>, DetectorState), SpeechError> {
+        self.models.look(memory, samples, Priority::Live).await
     }
 
     /// What is said in a file.
@@ -223,17 +231,17 @@ impl Speech {
             .filter(|endpoint| endpoint.transcription_model().is_some());
         let Some(endpoint) = endpoint else {
             if is_any {
-                self.embedded.require_languages()?;
+                self.models.require_languages()?;
             }
-            return self.embedded.transcribe(sound, language, priority).await;
+            return self.models.transcribe(sound, language, priority).await;
         };
         let asked = endpoint
             .transcribe(Arc::clone(&sound), language.clone(), priority)
             .await;
         match asked {
-            Err(error) if self.embedded.hears(language.as_ref()).state == ModelState::Ready => {
+            Err(error) if self.models.hears(language.as_ref()).state == ModelState::Ready => {
                 tracing::warn!(%error, "falling back to the node's own speech recognition");
-                self.embedded.transcribe(sound, language, priority).await
+                self.models.transcribe(sound, language, priority).await
             }
             answer => answer,
         }
@@ -260,12 +268,12 @@ impl Speech {
             .as_ref()
             .filter(|endpoint| voice.is_none() && endpoint.speech_model().is_some());
         let Some(endpoint) = endpoint else {
-            return self.embedded.say(sentence, voice, speed, priority).await;
+            return self.models.say(sentence, voice, speed, priority).await;
         };
         match endpoint.say(sentence.clone(), voice, speed, priority).await {
-            Err(error) if self.embedded.speaks().state == ModelState::Ready => {
+            Err(error) if self.models.speaks().state == ModelState::Ready => {
                 tracing::warn!(%error, "falling back to the node's own speech synthesis");
-                self.embedded.say(sentence, voice, speed, priority).await
+                self.models.say(sentence, voice, speed, priority).await
             }
             answer => answer,
         }

@@ -39,7 +39,7 @@ const ANSWERS: &str = "It is raining in Paris, and the wind comes from the west.
 
 fn speech() -> Speech {
     let folder = std::env::var_os("TROUPE_TEST_MODELS").map(PathBuf::from);
-    Speech::new(vec![folder.unwrap()], None, None, None).unwrap()
+    Speech::new(&ModelPool::new(vec![folder.unwrap()]), None, None, None).unwrap()
 }
 
 fn recording(name: &str) -> Bytes {
@@ -181,11 +181,7 @@ async fn speech_is_transcribed_while_it_continues() {
         .chain(silence.chunks(480))
     {
         let frames = listener.push(piece);
-        let (probabilities, after) = speech
-            .embedded()
-            .look(memory, frames.clone(), Priority::Live)
-            .await
-            .unwrap();
+        let (probabilities, after) = speech.detect_voice(memory, frames[..].into()).await.unwrap();
         memory = after;
         heard.extend(listener.heard(&frames, &probabilities, &hearing));
     }
@@ -217,7 +213,13 @@ async fn speech_is_transcribed_while_it_continues() {
 #[tokio::test]
 async fn without_models_it_says_how_to_install_them() {
     let folder = tempfile::tempdir().unwrap();
-    let speech = Speech::new(vec![folder.path().to_path_buf()], None, None, None).unwrap();
+    let speech = Speech::new(
+        &ModelPool::new(vec![folder.path().to_path_buf()]),
+        None,
+        None,
+        None,
+    )
+    .unwrap();
     let wav = pcm::wav(HEARD_HZ, &[0.1; 16_000]);
     for error in [
         speech

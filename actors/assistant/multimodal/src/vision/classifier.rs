@@ -12,6 +12,7 @@ use image::RgbImage;
 use ort::inputs;
 use ort::session::Session;
 use ort::value::Tensor;
+use serde::{Deserialize, Serialize};
 
 use super::crop::straight;
 use super::{Label, vit};
@@ -35,7 +36,7 @@ pub struct Classifier {
 }
 
 /// What it makes of a picture.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Classification {
     /// What the picture may show, the likeliest first; nothing where it is no photograph, or the model is not sure.
     pub labels: Vec<Label>,

@@ -24,7 +24,16 @@ pub enum VisionError {
     Endpoint(#[from] EndpointError),
     /// The model did not do it.
     #[error(transparent)]
-    Work(#[from] WorkError),
+    Work(WorkError),
+}
+
+impl From<WorkError> for VisionError {
+    fn from(error: WorkError) -> Self {
+        match error {
+            WorkError::Model(ModelError::Missing(files)) => Self::Missing(files),
+            error => Self::Work(error),
+        }
+    }
 }
 
 impl From<ModelError> for VisionError {
@@ -40,8 +49,7 @@ impl Coded for VisionError {
             Self::Unreadable(_) => Code::PictureUnreadable,
             Self::TooLarge(_) => Code::PictureTooLarge,
             Self::Endpoint(_) => Code::VisionEndpointFailed,
-            Self::Work(WorkError::Overloaded(_)) => Code::TooManyRequests,
-            Self::Work(WorkError::Model(_)) => Code::Internal,
+            Self::Work(error) => error.code(),
         }
     }
 

@@ -1,8 +1,8 @@
-//! Pictures → the text in them, and what is on them: by models in this process, or by a configured endpoint.
+//! Pictures → the text in them, and what is on them: by the models of the cluster, or by a configured endpoint.
 //!
 //! # Layout
 //! - here: [`Vision`], the handle for all callers, and its results
-//! - [`embedded`]: the models of this node, on threads of their own, loaded when they are needed: [`ppocr`] reads,
+//! - `models`: their requests; [`ppocr`] reads,
 //!   [`classifier`] guesses what else there is, with the network [`vit`]
 //! - [`endpoint`]: an OpenAI-compatible endpoint whose model sees
 //! - [`decode`]: files → pixels; [`crop`]: pixels → what models take; [`regions`]: what they give → where lines are;
@@ -14,20 +14,19 @@
 pub mod classifier;
 pub mod crop;
 pub mod decode;
-pub mod embedded;
 pub mod endpoint;
 pub mod error;
+mod models;
 pub mod order;
 pub mod ppocr;
 pub mod regions;
 pub mod vit;
 
-use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
 use image::RgbImage;
+use serde::{Deserialize, Serialize};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use troupe_protocol::routing::{ModelState, ModelStatus};
 use troupe_runtime::blocking;
@@ -35,11 +34,13 @@ use troupe_runtime::blocking;
 use super::endpoint::EndpointError;
 use super::endpoint::usage::EndpointTotals;
 use super::files::{ModelRequirement, PP_OCR, VIT};
+use super::pool::{ModelPool, PooledModel};
 pub use super::worker::Priority;
-use super::worker::WorkError;
-use embedded::LocalVision;
+use classifier::Classifier;
 use endpoint::{EndpointSettings, VisionEndpoint};
 pub use error::VisionError;
+use models::Picture;
+use ppocr::PpOcr;
 
 /// Pictures of each priority that are in memory at the same time; others wait. Each may take 700 MB for a moment.
 const PICTURES_AT_ONCE_MAX: usize = 1;
@@ -64,7 +65,7 @@ pub struct PictureAnalysis {
 }
 
 /// A line of text.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Line {
     pub text: String,
     /// How sure its letters are, 0 to 1.
@@ -74,7 +75,7 @@ pub struct Line {
 }
 
 /// A thing that the picture may show.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Label {
     pub name: String,
     /// How likely, 0 to 1.
@@ -110,24 +111,26 @@ impl PictureAnalysis {
 /// The handle to all of it; cheap to clone.
 #[derive(Clone)]
 pub struct Vision {
-    embedded: Arc<LocalVision>,
+    ppocr: PooledModel<PpOcr>,
+    classifier: PooledModel<Classifier>,
     endpoint: Option<Arc<VisionEndpoint>>,
     live: Arc<Semaphore>,
     batch: Arc<Semaphore>,
 }
 
 impl Vision {
-    /// With the models in these folders, first come first served. Nothing is loaded until it is needed.
-    pub fn new(folders: Vec<PathBuf>) -> Self {
+    /// With the models of this pool.
+    pub fn new(pool: &ModelPool) -> Self {
         Self {
-            embedded: Arc::new(LocalVision::new(folders)),
+            ppocr: PooledModel::new(pool, "text recognition", PP_OCR, PpOcr::load),
+            classifier: PooledModel::new(pool, "image recognition", VIT, Classifier::load),
             endpoint: None,
             live: Arc::new(Semaphore::new(PICTURES_AT_ONCE_MAX)),
             batch: Arc::new(Semaphore::new(PICTURES_AT_ONCE_MAX)),
         }
     }
 
-    /// With this endpoint as well: it describes pictures, and reads them if it is to or no model is here.
+    /// With this endpoint as well: it describes pictures, and reads them if it is to or no node has the model.
     ///
     /// # Errors
     /// When no HTTP client can be made for it.
@@ -149,58 +152,45 @@ impl Vision {
         }
     }
 
-    /// Loads [`Self::local_models`], each within this time.
-    ///
-    /// # Errors
-    /// When one is missing or cannot be loaded.
-    pub async fn load_local_models(&self, within: Duration) -> Result<(), WorkError> {
-        match self.endpoint {
-            Some(_) => Ok(()),
-            None => self.embedded.load(within).await,
-        }
-    }
-
     /// Whether it can read, and why not.
     pub fn reads(&self) -> ModelStatus {
-        let embedded = self.embedded.reads();
+        let of_nodes = self.ppocr.status();
         match &self.endpoint {
-            Some(endpoint) if endpoint.reads() || embedded.state != ModelState::Ready => {
+            Some(endpoint) if endpoint.reads() || of_nodes.state != ModelState::Ready => {
                 let detail = format!("{} of the configured endpoint", endpoint.model());
                 ModelStatus::new(ModelState::Ready, detail)
             }
-            _ => embedded,
+            _ => of_nodes,
         }
     }
 
     /// Whether pictures get a look, by which similar ones are found.
     pub fn compares(&self) -> bool {
-        self.check().is_ok() && self.embedded.guesses()
+        self.check().is_ok() && self.classifier.is_there()
     }
 
     /// The text in this picture: a png, jpeg, webp, gif, bmp or tiff file.
     ///
     /// # Errors
     /// When the file is not a picture or too large, or no model is available.
-    pub async fn read(&self, priority: Priority, picture: Bytes) -> Result<PictureAnalysis, VisionError> {
-        self.check()?;
-        let (picture, _turn) = self.open(priority, picture).await?;
-        self.text_in(priority, &picture).await
+    pub async fn read(&self, priority: Priority, file: Bytes) -> Result<PictureAnalysis, VisionError> {
+        let (picture, _turn) = self.open(priority, file.clone()).await?;
+        self.text_in(priority, &file, &picture).await
     }
 
     /// The text in this picture, and what it shows besides, unless it is a page.
     ///
     /// # Errors
     /// As [`Vision::read`]. A missing model for photographs is not an error.
-    pub async fn look(&self, priority: Priority, picture: Bytes) -> Result<PictureAnalysis, VisionError> {
-        self.check()?;
-        let (picture, _turn) = self.open(priority, picture).await?;
-        let mut seen = self.text_in(priority, &picture).await?;
+    pub async fn look(&self, priority: Priority, file: Bytes) -> Result<PictureAnalysis, VisionError> {
+        let (picture, _turn) = self.open(priority, file.clone()).await?;
+        let mut seen = self.text_in(priority, &file, &picture).await?;
         if seen.is_page() {
             return Ok(seen);
         }
-        match self.embedded.guess(priority, &picture).await {
+        match self.classifier.run(Picture::new(&file, &picture), priority).await {
             Ok(guess) => (seen.labels, seen.look) = (guess.labels, Some(guess.look)),
-            Err(error) => tracing::info!(%error, "no model on this node describes photos"),
+            Err(error) => tracing::info!(%error, "no model describes photos"),
         }
         if let Some(endpoint) = &self.endpoint {
             match describe_by(endpoint, &picture).await {
@@ -216,32 +206,29 @@ impl Vision {
     /// The endpoint, if it is the one that reads.
     fn reader(&self) -> Option<&VisionEndpoint> {
         let endpoint = self.endpoint.as_deref();
-        endpoint.filter(|endpoint| endpoint.reads() || !self.can_read())
-    }
-
-    fn can_read(&self) -> bool {
-        self.embedded.reads().state == ModelState::Ready
+        endpoint.filter(|endpoint| endpoint.reads() || !self.ppocr.is_there())
     }
 
     /// Checks that a model is available before the picture is decoded.
     fn check(&self) -> Result<(), VisionError> {
         match self.reader() {
             Some(_) => Ok(()),
-            None => self.embedded.check(),
+            None => Ok(self.ppocr.require()?),
         }
     }
 
     async fn text_in(
         &self,
         priority: Priority,
+        file: &Bytes,
         picture: &Arc<RgbImage>,
     ) -> Result<PictureAnalysis, VisionError> {
         let lines = match self.reader() {
-            None => self.embedded.read(priority, picture).await?,
+            None => self.ppocr.run(Picture::new(file, picture), priority).await?,
             Some(endpoint) => match read_by(endpoint, picture).await {
-                Err(error) if self.can_read() => {
+                Err(error) if self.ppocr.is_there() => {
                     tracing::warn!(%error, "falling back to the node's own model for reading text in images");
-                    self.embedded.read(priority, picture).await?
+                    self.ppocr.run(Picture::new(file, picture), priority).await?
                 }
                 lines => lines?,
             },
@@ -260,6 +247,8 @@ impl Vision {
         priority: Priority,
         file: Bytes,
     ) -> Result<(Arc<RgbImage>, Option<OwnedSemaphorePermit>), VisionError> {
+        self.ppocr.pool().wait_for_offers().await;
+        self.check()?;
         let turns = match priority {
             Priority::Live => &self.live,
             Priority::Batch => &self.batch,

@@ -3,6 +3,7 @@
 //! models; `TROUPE_TEST_MODELS` names their folder, and the photographs are beside it.
 
 use std::io::Cursor;
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use axum::routing::post;
@@ -45,7 +46,7 @@ const PAGES: [Page; 2] = [
 
 fn vision() -> Vision {
     let folder = std::env::var_os("TROUPE_TEST_MODELS").map(PathBuf::from);
-    Vision::new(vec![folder.unwrap()])
+    Vision::new(&ModelPool::new(vec![folder.unwrap()]))
 }
 
 /// Letters that are wrong, missing or too much.
@@ -176,7 +177,11 @@ async fn photographs_of_things_get_labels_and_others_none() {
     // Also without recognised text: the model is sure that both are web sites.
     for page in &PAGES {
         let picture = Arc::new(decode::decode(page.png).unwrap());
-        let guess = vision.embedded.guess(Priority::Batch, &picture).await.unwrap();
+        let guess = vision
+            .classifier
+            .run(Picture::new(&Bytes::new(), &picture), Priority::Batch)
+            .await
+            .unwrap();
         assert!(guess.labels.is_empty(), "{}: {:?}", page.name, guess.labels);
     }
 }
@@ -237,7 +242,7 @@ async fn endpoint_that_says(said: &'static str) -> EndpointSettings {
 async fn an_endpoint_describes_what_is_no_page() {
     let picture = png(&RgbImage::new(64, 64));
     let described = async |said| {
-        let vision = Vision::new(Vec::new()).with_endpoint(endpoint_that_says(said).await);
+        let vision = Vision::new(&ModelPool::new(Vec::new())).with_endpoint(endpoint_that_says(said).await);
         vision
             .unwrap()
             .look(Priority::Batch, picture.clone())
@@ -254,7 +259,7 @@ async fn an_endpoint_describes_what_is_no_page() {
 #[tokio::test]
 async fn without_the_models_it_says_what_is_missing() {
     let folder = tempfile::tempdir().unwrap();
-    let vision = Vision::new(vec![folder.path().to_path_buf()]);
+    let vision = Vision::new(&ModelPool::new(vec![folder.path().to_path_buf()]));
     assert_eq!(vision.reads().state, ModelState::Missing);
     let error = vision
         .read(Priority::Live, Bytes::from_static(PAGES[0].png))

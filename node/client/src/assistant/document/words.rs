@@ -93,6 +93,13 @@ pub(super) fn describe_found(found: FoundPassages) -> String {
     if text.is_empty() {
         text.push_str("nothing found");
     }
+    if found.is_incomplete {
+        text = format!(
+            "{}\n\n{}",
+            text.trim_end(),
+            troupe_protocol::document::INCOMPLETE_SEARCH
+        );
+    }
     with_ages(text, &found.stale_collections)
 }
 

@@ -290,6 +290,7 @@ async fn search_documents(
     Ok(Json(FoundPassages {
         passages: found.passages,
         stale_collections: found.stale_collections,
+        is_incomplete: found.is_incomplete,
     }))
 }
 

@@ -9,14 +9,13 @@ pub mod backup;
 pub mod blobs;
 mod call_records;
 pub mod cluster;
-mod cluster_models;
 mod consequences;
 mod console;
 mod conversations;
 pub mod documents;
 mod language_model;
 pub mod log;
-mod models;
+pub mod models;
 pub mod openapi;
 pub mod personal_data;
 pub mod rebalance;
@@ -62,7 +61,8 @@ fn documented() -> OpenApiRouter<ApiState> {
         .merge(status::routes())
         .merge(log::routes())
         .merge(models::routes())
-        .merge(cluster_models::routes())
+        .merge(models::installation::routes())
+        .merge(models::peers::routes())
         .merge(language_model::routes())
         .merge(records::routes())
         .merge(cluster::routes())

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use troupe_backup::LastBackup;
 use troupe_config::BackupConfig;
 use troupe_monitoring::history::review_tool_changes;
+use troupe_multimodal::pool::LostModels;
 use troupe_protocol::cluster::MemberState;
 use troupe_protocol::{
     api::{Remedy, RemedyAction, Severity, Warning, WarningCode, WarningScope},
@@ -77,11 +78,34 @@ pub(crate) async fn shared_warnings(state: &ApiState, cluster: &ClusterStatus) -
     warnings.extend(timings_warning(cluster));
     warnings.extend(distance_warning(state, cluster));
     warnings.extend(held_tools_warning(&state.guards.held()));
+    warnings.extend(
+        state
+            .model_pool
+            .lost_models()
+            .into_iter()
+            .map(lost_models_warning),
+    );
     warnings.extend(sharing::advice(state));
     warnings.extend(state.catalogs.warnings());
     warnings.extend(state.placement.warnings());
     warnings.extend(setup::warnings(state));
     warnings
+}
+
+fn lost_models_warning(LostModels { node, jobs }: LostModels) -> Warning {
+    let reason = format!(
+        "only node {node}, which is down, has the models for {}",
+        jobs.join(", ")
+    );
+    let advice = format!("start {node}, or run `troupe model install --on NODE` for another node");
+    Warning::new(
+        WarningCode::ModelsUnreachable,
+        WarningScope::Cluster,
+        "Local models are unreachable",
+        reason,
+    )
+    .with_subject(&node)
+    .with_remedy(Remedy::manual("Bring the models back", advice))
 }
 
 /// Names the farthest node, if the timings do not suit it.

@@ -1,12 +1,18 @@
 //! The microphone of a session: turns incoming audio into recordings.
+//!
+//! Voice detection may run on another node. The sound that arrives meanwhile is judged in one request, so a session keeps up at any
+//! distance.
+
+use std::sync::Arc;
 
 use base64::{Engine, engine::general_purpose::STANDARD};
+use futures::future::BoxFuture;
 use troupe_edge::body::{BodyBudget, BodyPermit};
 use troupe_multimodal::speech::activity::DetectorState;
 use troupe_multimodal::speech::listener::{DetectionSettings, SpeechEvent, UtteranceDetector};
 use troupe_multimodal::speech::sound::resample::Resampler;
 use troupe_multimodal::speech::sound::{HEARD_HZ, pcm};
-use troupe_multimodal::speech::{Priority, Speech};
+use troupe_multimodal::speech::{Speech, SpeechError};
 use troupe_protocol::{
     error::Code,
     openai::realtime::session::{SAMPLE_RATE_HZ, TurnDetection},
@@ -19,11 +25,23 @@ const KEPT_SECONDS_MAX: u32 = 120;
 /// Minimum length of committed audio.
 const SAMPLES_MIN: usize = HEARD_HZ as usize / 10;
 
+/// A client that has sent more than this ahead of voice detection waits for it.
+const UNJUDGED_SAMPLES_MAX: usize = 2 * HEARD_HZ as usize;
+
+/// A request for voice detection.
+struct Judgement {
+    frames: Arc<[f32]>,
+    probabilities: BoxFuture<'static, Result<(Vec<f32>, DetectorState), SpeechError>>,
+}
+
 /// The audio input of a session.
 pub struct AudioInput {
     speech: Speech,
     listener: UtteranceDetector,
     memory: DetectorState,
+    judgement: Option<Judgement>,
+    /// The frames that wait for the end of `judgement`.
+    unjudged: Vec<f32>,
     resampler: Resampler,
     /// The audio budget of all clients, and the part that this client uses.
     budget: BodyBudget,
@@ -37,44 +55,72 @@ impl AudioInput {
             speech,
             listener: UtteranceDetector::default(),
             memory: DetectorState::default(),
+            judgement: None,
+            unjudged: Vec::new(),
             resampler: resampler()?,
             budget,
             held: BodyPermit::default(),
         })
     }
 
-    /// Adds audio; returns whether speech has started or ended, if the node detects that.
-    pub async fn hear(
-        &mut self,
-        audio: &str,
-        detection: Option<&TurnDetection>,
-    ) -> HandlerResult<Vec<SpeechEvent>> {
+    /// Adds audio. If the node detects speech, [`Self::next_events`] has what it finds.
+    pub fn hear(&mut self, audio: &str, detects_speech: bool) -> HandlerResult<()> {
         let mut samples = Vec::new();
         let resampled = self.resampler.push(&samples_of("audio", audio)?, &mut samples);
         resampled.map_err(|reason| OpenAiRefusal::new(Code::Internal, reason))?;
-        let samples_kept = self.listener.buffered_samples() + samples.len();
+        let samples_kept = self.samples_kept() + samples.len();
         hold(&mut self.held, samples_kept, &self.budget)?;
-        let Some(detection) = detection else {
+        if !detects_speech {
             if self.listener.buffered_seconds() >= KEPT_SECONDS_MAX {
                 let detail =
                     format!("the audio buffer is full ({KEPT_SECONDS_MAX} s); commit or clear the buffer");
                 return Err(OpenAiRefusal::new(Code::SoundTooLong, detail));
             }
             self.listener.keep(&samples);
-            return Ok(Vec::new());
-        };
-        let frames = self.listener.push(&samples);
-        if frames.is_empty() {
-            return Ok(Vec::new());
+            return Ok(());
         }
-        let memory = std::mem::take(&mut self.memory);
-        let looked = self
-            .speech
-            .embedded()
-            .look(memory, frames.clone(), Priority::Live)
-            .await;
-        let (probabilities, memory) = looked?;
-        self.memory = memory;
+        self.unjudged.extend(self.listener.push(&samples));
+        self.begin_judgement();
+        Ok(())
+    }
+
+    fn begin_judgement(&mut self) {
+        if self.judgement.is_some() || self.unjudged.is_empty() {
+            return;
+        }
+        let frames: Arc<[f32]> = std::mem::take(&mut self.unjudged).into();
+        let (speech, memory, samples) = (self.speech.clone(), self.memory.clone(), Arc::clone(&frames));
+        let probabilities = Box::pin(async move { speech.detect_voice(memory, samples).await });
+        self.judgement = Some(Judgement {
+            frames,
+            probabilities,
+        });
+    }
+
+    /// Whether some audio has not been judged yet.
+    pub fn is_judging(&self) -> bool {
+        self.judgement.is_some()
+    }
+
+    /// Whether no further audio should be read before [`Self::next_events`].
+    pub fn is_far_behind(&self) -> bool {
+        self.unjudged.len() > UNJUDGED_SAMPLES_MAX
+    }
+
+    /// Whether speech has started or ended in the next part of the audio. Waits for audio, and may be cancelled.
+    pub async fn next_events(&mut self, detection: &TurnDetection) -> HandlerResult<Vec<SpeechEvent>> {
+        let Some(judgement) = &mut self.judgement else {
+            return std::future::pending().await;
+        };
+        let judged = judgement.probabilities.as_mut().await;
+        let frames = Arc::clone(&judgement.frames);
+        self.judgement = None;
+        let probabilities = judged.map(|(probabilities, memory)| {
+            self.memory = memory;
+            probabilities
+        });
+        self.begin_judgement();
+        let probabilities = probabilities?;
         let hearing = DetectionSettings {
             threshold: detection.threshold,
             before_ms: detection.prefix_padding_ms,
@@ -110,8 +156,15 @@ impl AudioInput {
     }
 
     fn give_back(&mut self) {
-        self.held
-            .shrink_to(self.listener.buffered_samples() * size_of::<f32>());
+        self.held.shrink_to(self.samples_kept() * size_of::<f32>());
+    }
+
+    fn samples_kept(&self) -> usize {
+        let in_judgement = self
+            .judgement
+            .as_ref()
+            .map_or(0, |judgement| judgement.frames.len());
+        self.listener.buffered_samples() + in_judgement + self.unjudged.len()
     }
 }
 

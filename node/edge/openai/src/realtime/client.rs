@@ -80,6 +80,7 @@ enum NextEvent {
     /// Keys, users or rules have changed.
     RightsChanged,
     Received(Option<Result<Message, axum::Error>>),
+    Heard(HandlerResult<Vec<SpeechEvent>>),
     Understood(TranscribedSpeech),
     InterruptedTurnEnded {
         may_have_called: bool,
@@ -146,11 +147,13 @@ impl RealtimeClient {
             if !self.tell(socket, events).await {
                 return None;
             }
+            let is_far_behind = self.audio_input.as_ref().is_some_and(AudioInput::is_far_behind);
             let next = tokio::select! {
                 () = stopping.cancelled() => NextEvent::Stopping,
                 _ = ping.tick() => NextEvent::Ping,
                 Ok(()) = changes.changed() => NextEvent::RightsChanged,
-                received = socket.recv() => NextEvent::Received(received),
+                received = socket.recv(), if !is_far_behind => NextEvent::Received(received),
+                heard = next_heard(&mut self.audio_input, &self.talk) => NextEvent::Heard(heard),
                 Some(understood) = self.understanding.next() => NextEvent::Understood(understood),
                 Some(may_have_called) = self.interrupted.next() => NextEvent::InterruptedTurnEnded { may_have_called },
                 next = next_of(&mut self.answering) => next,
@@ -183,6 +186,7 @@ impl RealtimeClient {
                 }
                 NextEvent::Received(Some(Ok(message))) => self.received(message).await,
                 NextEvent::Received(_) => return None,
+                NextEvent::Heard(heard) => self.on_heard(heard).await,
                 NextEvent::Understood(understood) => self.understood(understood),
                 NextEvent::Turn(event) => self.on_turn(*event).await,
                 NextEvent::Said(sound) => self.said(sound).await,
@@ -201,11 +205,21 @@ impl RealtimeClient {
             }
             Message::Ping(_) | Message::Pong(_) | Message::Close(_) => return Vec::new(),
         };
-        let done = match read(&text) {
+        let event = read(&text);
+        let mut events = Vec::new();
+        // Every other event takes effect after the audio that precedes it.
+        while !matches!(event, Ok(ClientEvent::AudioAppend { .. }))
+            && self.audio_input.as_ref().is_some_and(AudioInput::is_judging)
+        {
+            let heard = next_heard(&mut self.audio_input, &self.talk).await;
+            events.extend(self.on_heard(heard).await);
+        }
+        let done = match event {
             Ok(event) => self.on_event(event).await,
             Err(refusal) => Err(refusal),
         };
-        done.unwrap_or_else(|refusal| vec![refused(&refusal, event_id(&text))])
+        events.extend(done.unwrap_or_else(|refusal| vec![refused(&refusal, event_id(&text))]));
+        events
     }
 
     async fn on_event(&mut self, event: ClientEvent) -> HandlerResult<Vec<EventBody>> {
@@ -222,7 +236,11 @@ impl RealtimeClient {
                 Ok(Vec::new())
             }
             ClientEvent::ResponseCancel { response_id } => self.cancel(response_id.as_deref()).await,
-            ClientEvent::AudioAppend { audio } => self.hear(&audio).await,
+            ClientEvent::AudioAppend { audio } => {
+                let detects_speech = self.talk.session.audio.input.turn_detection.is_some();
+                self.audio_input()?.hear(&audio, detects_speech)?;
+                Ok(Vec::new())
+            }
             ClientEvent::AudioCommit {} => {
                 let sound = self.audio_input()?.take()?;
                 self.commit(sound, false)
@@ -238,7 +256,7 @@ impl RealtimeClient {
             }
             ClientEvent::SessionUpdate { session } => {
                 let voice = session.audio.output.voice.as_ref().and_then(voices::known);
-                if let Some(better) = voice.map(|_| self.state.speech.embedded().has_voices())
+                if let Some(better) = voice.map(|_| self.state.speech.has_voices())
                     && better.state != ModelState::Ready
                 {
                     return Err(OpenAiRefusal::model_missing(better.detail, &self.caller));
@@ -270,10 +288,19 @@ impl RealtimeClient {
         }
     }
 
-    async fn hear(&mut self, audio: &str) -> HandlerResult<Vec<EventBody>> {
-        let detection = self.talk.session.audio.input.turn_detection.clone();
-        let heard = self.audio_input()?.hear(audio, detection.as_ref()).await?;
-        let detection = detection.unwrap_or_default();
+    async fn on_heard(&mut self, heard: HandlerResult<Vec<SpeechEvent>>) -> Vec<EventBody> {
+        let heard = match heard {
+            Ok(heard) => heard,
+            Err(refusal) => return vec![refused(&refusal, None)],
+        };
+        let detection = self
+            .talk
+            .session
+            .audio
+            .input
+            .turn_detection
+            .clone()
+            .unwrap_or_default();
         let mut events = Vec::new();
         for heard in heard {
             match heard {
@@ -299,7 +326,7 @@ impl RealtimeClient {
                 }
             }
         }
-        Ok(events)
+        events
     }
 
     /// Commits the recorded audio as a message.
@@ -393,6 +420,26 @@ impl RealtimeClient {
     fn may_stay(&self) -> bool {
         self.state.still_knows(&self.caller.principal)
     }
+}
+
+async fn next_heard(
+    audio_input: &mut Option<AudioInput>,
+    talk: &VoiceSession,
+) -> HandlerResult<Vec<SpeechEvent>> {
+    let Some(audio_input) = audio_input else {
+        return std::future::pending().await;
+    };
+    audio_input
+        .next_events(
+            &talk
+                .session
+                .audio
+                .input
+                .turn_detection
+                .clone()
+                .unwrap_or_default(),
+        )
+        .await
 }
 
 /// Runs a future as a step of this trace.

@@ -44,6 +44,7 @@
         </a>
       {/if}
     </div>
+    {#if report?.models?.length}<p class="text-muted truncate text-xs" title={report.models.join(", ")}>{plural(report.models.length, "model")}: {report.models.join(", ")}</p>{/if}
     {#if cut.length > 0 && area.state !== "down"}<p class={["text-bad text-xs font-medium", !list.isCompact && "md:sr-only"]}>No link to {cut.join(", ")}</p>{/if}
     {#if !list.isCompact && links.some(({ state }) => state === "up")}
       <p class="text-muted text-xs md:sr-only">Round trip to {links.flatMap((link) => (link.state === "up" ? `${peerOf(link)} ${micros(link.roundTripUs)}` : [])).join(", ")}</p>

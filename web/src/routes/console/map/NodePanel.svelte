@@ -27,6 +27,13 @@
       </ul>
     </PanelPart>
   {/if}
+  {#if area.report?.models?.length}
+    <PanelPart title="Models">
+      <ul class="space-y-0.5 text-xs">
+        {#each area.report.models as name (name)}<li><a class="text-accent hover:underline" href={withQuery("#/console/actors", { view: "table", node: area.id, search: `node/models/${name}` })}>{name}</a></li>{/each}
+      </ul>
+    </PanelPart>
+  {/if}
   <PanelPart title="Calls received in the last minute"><FlowList flows={model.flows.filter(({ node }) => node === area.id)} nameOf={({ server }) => server} /></PanelPart>
   {#snippet actions()}
     <a class="btn btn-small" href="#/console/nodes/{area.name}">Open node</a>

@@ -19,7 +19,7 @@ fn without_accents(text: &str) -> String {
 async fn other_languages_are_recognised_and_understood() {
     let models = PathBuf::from(std::env::var_os("TROUPE_TEST_MODELS").unwrap());
     let folder = models.join("../languages");
-    let speech = Speech::new(vec![models, folder.clone()], None, None, None).unwrap();
+    let speech = Speech::new(&ModelPool::new(vec![models, folder.clone()]), None, None, None).unwrap();
     let list = std::fs::read_to_string(folder.join("spoken.tsv")).unwrap();
     let mut wrong = 0;
     let mut all = 0;
@@ -59,10 +59,10 @@ async fn other_languages_are_recognised_and_understood() {
 #[test]
 fn speech_model_depends_on_language_and_installed_files() {
     let folder = tempfile::tempdir().unwrap();
-    let embedded = LocalSpeech::new(vec![folder.path().to_path_buf()], None);
+    let models = SpeechModels::new(&ModelPool::new(vec![folder.path().to_path_buf()]), None);
     let hears = |language: Option<&str>| {
         let language = language.map(|code| code.parse().unwrap());
-        embedded.hears(language.as_ref())
+        models.hears(language.as_ref())
     };
     let put = |model: ModelRequirement| {
         std::fs::create_dir(folder.path().join(model.folder)).unwrap();

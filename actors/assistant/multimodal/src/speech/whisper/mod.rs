@@ -17,6 +17,7 @@ use std::borrow::Cow;
 use ort::inputs;
 use ort::session::{Session, SessionInputValue};
 use ort::value::{DynValue, Tensor};
+use serde::{Deserialize, Serialize};
 use tokenizers::Tokenizer;
 
 use super::language::Language;
@@ -50,7 +51,7 @@ pub struct Whisper {
 }
 
 /// What was said, and in which language.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DecodedSpeech {
     pub text: String,
     pub language: Option<Language>,

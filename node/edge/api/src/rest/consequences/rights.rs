@@ -45,10 +45,7 @@ pub(super) fn changed(before: &Policy, after: &Policy) -> Vec<Consequence> {
 fn delegated(policy: &Policy, user: &User) -> BTreeSet<String> {
     let own = policy.groups_of(user);
     let mut rights = BTreeSet::new();
-    for group in policy
-        .groups()
-        .filter(|group| own.iter().any(|name| *name == group.name))
-    {
+    for group in policy.groups().filter(|group| own.contains(&group.name)) {
         let delegation = &group.delegation;
         rights.extend(
             delegation

@@ -97,6 +97,7 @@ pub(super) fn when_suspended(kind: &str) -> &'static str {
             "Calls pass no mailbox, so they continue while this connection is open. Connecting, reconnecting and \
              notifications of changes wait. To stop calls, disable the server."
         }
+        "model" => "Requests pass no mailbox, so the model goes on answering. A restart loads it again.",
         "prober" => "Health checks of this server wait. Calls continue.",
         "conversation" => {
             "New questions and the next step of an answer wait in this chat. A tool call or a request to a language \

@@ -55,6 +55,9 @@ struct MapNodeReport {
     personal_connections: BTreeMap<String, u32>,
     /// What the servers with a process on the node use there, by server; `null` for a node of release 0.6.
     usage: Option<BTreeMap<String, ServerUsage>>,
+    /// Names of the local models that the node has installed.
+    #[serde(default)]
+    models: Vec<String>,
     /// Number of actors that do no work for callers.
     internal_actors: u32,
     /// Number of these that are suspended, restarting, draining or behind with their messages.
@@ -138,6 +141,7 @@ fn own_report(state: &ApiState) -> MapNodeReport {
     let running = usages.filter(|(_, usage)| usage.processes != Some(0));
     let mut report = MapNodeReport {
         usage: Some(running.map(|(name, usage)| (name.to_string(), usage)).collect()),
+        models: state.model_pool.own_offers().borrow().keys().cloned().collect(),
         ..MapNodeReport::default()
     };
     for link in state.cluster.links().into_iter().flat_map(|links| links.status()) {

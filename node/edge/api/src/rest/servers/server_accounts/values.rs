@@ -56,9 +56,10 @@ pub(super) async fn put_server_account(
         let timeout = (state.work_deadline().remaining() / 2).min(TRIAL_TIMEOUT);
         state.upstreams.try_account(account, secrets, timeout).await.err()
     };
-    let failure = match is_complete {
-        true => try_with(secrets.clone()).await,
-        false => None,
+    let failure = if is_complete {
+        try_with(secrets.clone()).await
+    } else {
+        None
     };
     let is_rejected = match &failure {
         Some(UpstreamError::NeedsAccount { .. }) => true,
