@@ -1,6 +1,6 @@
 //! The binary encoding of messages between nodes: the one place that uses bincode.
 //!
-//! bincode 2.0.1 is no longer maintained (RUSTSEC-2025-0141); keeping it behind these two functions makes it
+//! bincode 2.0.1 is no longer maintained (RUSTSEC-2025-0141); keeping it behind these functions makes it
 //! replaceable.
 //!
 //! Bytes are decoded by position, also by nodes of the release before. So a test holds the structure of every type that goes
@@ -62,6 +62,28 @@ pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, WireError> {
         0 => Ok(message),
         left => Err(WireError::Trailing { bytes: left }),
     }
+}
+
+/// Maximum size of a message in the body of an HTTP request between nodes: above the largest picture that a node takes.
+pub const BODY_BYTES_MAX: usize = 512 * 1024 * 1024;
+
+/// As [`encode`], for the body of an HTTP request or response.
+///
+/// # Errors
+/// When the type has no binary form.
+pub fn encode_body<T: Serialize>(message: &T) -> Result<Vec<u8>, WireError> {
+    Ok(bincode::serde::encode_to_vec(message, configuration())?)
+}
+
+/// Decodes what [`encode_body`] has made.
+///
+/// # Errors
+/// [`WireError::Decode`] for invalid bytes.
+pub fn decode_body<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, WireError> {
+    Ok(
+        bincode::serde::decode_from_slice(bytes, bincode::config::standard().with_limit::<BODY_BYTES_MAX>())?
+            .0,
+    )
 }
 
 /// A value that is JSON text within a binary message: for types that omit members or are distinguished by a member,

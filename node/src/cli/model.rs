@@ -153,7 +153,7 @@ fn describe(shelf: ModelShelf, folder: &str) -> String {
     }
     format!(
         "{table}\n`troupe model fetch` downloads missing models to {folder}; `troupe model fetch NAME` \
-         downloads an optional one"
+         downloads an optional one. In a cluster, a node also uses the models of the others"
     )
 }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use troupe_config::{Config, DocumentsConfig, read_key_file};
 use troupe_documents::parser_process::DocumentParser;
 use troupe_documents::{DocumentServices, DocumentsHandle, PassageSearch, QdrantSettings, ReadPicture};
+use troupe_multimodal::pool::ModelPool;
 use troupe_multimodal::reranking::Reranker;
 use troupe_multimodal::vision::{Priority, Vision};
 use troupe_policy::PolicyHandle;
@@ -19,7 +20,7 @@ pub fn build(
     ground: &ServiceDependencies<'_>,
     router: &RouterHandle,
     vision: &Vision,
-    reranker: Reranker,
+    model_pool: &ModelPool,
     policy: &PolicyHandle,
 ) -> Result<(DocumentsHandle, ChildSpec), StartError> {
     let services = DocumentServices {
@@ -29,7 +30,8 @@ pub fn build(
         read_picture: read_picture(vision.clone()),
         embedder: router.embedder().clone(),
         passages: passages(&config.documents)?,
-        reranker,
+        reranker: Reranker::new(model_pool),
+        model_pool: model_pool.clone(),
         cluster: ground.cluster.clone(),
         capacity: config.capacity.limits(),
         policy: policy.clone(),

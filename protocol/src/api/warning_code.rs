@@ -135,7 +135,7 @@ warning_codes! {
     MessageWaiting = "message_waiting",
         "The oldest message in the mailbox of an actor has waited for a long time.";
     ModelAbsent = "model_absent",
-        "The model for semantic search is not installed, or could not be loaded.";
+        "The model for semantic search is not installed, or a local model could not be loaded.";
     ModelsUnreachable = "models_unreachable",
         "Only a node that is down has some local models, so the cluster works without them.";
     NoQuorum = "no_quorum",

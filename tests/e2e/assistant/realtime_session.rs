@@ -23,6 +23,7 @@ impl RealtimeSession {
         self.0.send(Message::text(event.to_string())).await.unwrap();
     }
 
+    /// May be cancelled.
     pub async fn wait_for(&mut self, kind: &str) -> Value {
         loop {
             let message = tokio::time::timeout(SETTLED_WITHIN, self.0.next()).await;

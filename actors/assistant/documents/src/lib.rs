@@ -233,7 +233,7 @@ impl DocumentsActor {
             .values()
             .map(|entry| &entry.record)
             .filter(|record| record.is_present() || record.is_awaited())
-            .filter(|record| is_unfinished(record, kind) || record.is_outdated())
+            .filter(|record| is_unfinished(record, kind) || self.shared.tools.reads_again(record))
             .filter(|record| !self.at_work.contains_key(&record.id))
             .filter(|record| is_here(&self.shared.cluster, record.id) || (record.is_awaited() && self.stood_in.contains(&record.id)))
             // The same file is read once; later documents take what was made of it.
@@ -382,6 +382,13 @@ impl Actor for DocumentsActor {
         let mut ready = self.shared.tools.embedder.ready();
         ctx.spawn("await model", async move {
             while ready.next().await.is_some() {
+                let _ = mailbox.tell(changed());
+            }
+        });
+        let mailbox = ctx.mailbox().clone();
+        let mut supply = self.shared.tools.model_pool.supply();
+        ctx.spawn("await the model for images", async move {
+            while supply.changed().await.is_ok() {
                 let _ = mailbox.tell(changed());
             }
         });

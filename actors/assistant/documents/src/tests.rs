@@ -80,6 +80,7 @@ async fn bed_on(
 ) -> Bed {
     let system = System::new(SystemConfig::default());
     let services = DocumentServices {
+        model_pool: ModelPool::new(Vec::new()),
         store: store.clone(),
         blobs: blobs.clone(),
         parser_process: DocumentParser::Thread,

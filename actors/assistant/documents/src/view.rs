@@ -350,6 +350,7 @@ mod tests {
                 passages: 1,
                 pages: None,
                 has_vectors: false,
+                lacks_images: false,
                 vector_kind: String::new(),
                 text_version: 0,
                 encoding: None,

@@ -25,6 +25,8 @@ use super::record::{
 use super::reindexing::renew_terms;
 use super::view::DocumentsView;
 use troupe_multimodal::embedding::Embedder;
+use troupe_multimodal::files::PP_OCR;
+use troupe_multimodal::pool::ModelPool;
 use troupe_multimodal::vision::{PictureAnalysis, VisionError};
 use troupe_reading::{Kind, Part, ReadError, is_unicode};
 use troupe_runtime::Deadline;
@@ -48,6 +50,14 @@ pub struct ProcessingDependencies {
     pub read_picture: ReadPicture,
     /// Computes the vectors of texts.
     pub embedder: Embedder,
+    pub model_pool: ModelPool,
+}
+
+impl ProcessingDependencies {
+    /// Whether reading its file again would give a better text.
+    pub fn reads_again(&self, record: &DocumentRecord) -> bool {
+        record.is_outdated() || (record.lacks_images() && self.model_pool.has(PP_OCR))
+    }
 }
 
 /// Why processing failed.
@@ -56,8 +66,8 @@ enum ProcessingError {
     Document(DocumentError),
     /// A temporary failure; a retry may succeed.
     Now(DocumentError),
-    /// The model has failed or gone, and only the vectors were to be added.
-    NoVectors,
+    /// A model is busy or has just gone.
+    NoModel,
     Gone,
 }
 
@@ -83,13 +93,18 @@ pub async fn bring_on(record: &DocumentRecord, view: &DocumentsView, tools: &Pro
     let stage = match work.derive(view).await {
         Ok(derived) => ProcessingStage::Ready(derived),
         Err(ProcessingError::Gone) => return false,
-        Err(ProcessingError::NoVectors) => return true,
+        Err(ProcessingError::NoModel) => return true,
         Err(ProcessingError::Document(error)) => match record.derived() {
+            Some(derived) if !record.is_outdated() => ProcessingStage::Ready(DerivedFiles {
+                lacks_images: false,
+                ..derived.clone()
+            }),
             // The text that an earlier release made of the file stays.
             Some(derived) => {
                 tracing::warn!(document = %record.id, %error, "cannot read a document again; its earlier text stays in use");
                 ProcessingStage::Ready(DerivedFiles {
                     text_version: TEXT_VERSION,
+                    lacks_images: false,
                     notes: vec![format!(
                         "An earlier release made this text, and figures in it may be wrong. Reading the file again failed: {error}."
                     )],
@@ -100,7 +115,9 @@ pub async fn bring_on(record: &DocumentRecord, view: &DocumentsView, tools: &Pro
         },
         Err(ProcessingError::Now(error)) => match &record.stage {
             // No node may have the file of a failed document.
-            ProcessingStage::Failed { problem, .. } => ProcessingStage::failed(problem.clone()),
+            ProcessingStage::Failed { problem, .. } if record.is_outdated() => {
+                ProcessingStage::failed(problem.clone())
+            }
             _ => {
                 tracing::warn!(document = %record.id, %error, "cannot process a document; trying again later");
                 return true;
@@ -127,10 +144,11 @@ struct ProcessingJob<'a> {
 impl ProcessingJob<'_> {
     async fn derive(&mut self, view: &DocumentsView) -> Result<DerivedFiles, ProcessingError> {
         let record = self.record;
+        let reads_again = self.tools.reads_again(record);
         // Vectors are added only to an index with present terms.
         if let Some(derived) = record.derived()
             && record.has_outdated_terms()
-            && !record.is_outdated()
+            && !reads_again
         {
             return Ok(renew_terms(derived, &self.tools.files).await?);
         }
@@ -145,18 +163,14 @@ impl ProcessingJob<'_> {
             });
         // The same file was added before.
         let made = twins
-            .filter(|twin| !twin.is_outdated())
+            .filter(|twin| !self.tools.reads_again(twin))
             .filter_map(DocumentRecord::derived);
         if let Some(derived) = made.max_by_key(|derived| derived.has_vectors_of(kind))
             && (derived.has_vectors_of(kind) || !needs_vectors || record.is_awaited())
         {
             return Ok(derived.clone());
         }
-        let known = if !record.is_outdated() {
-            record.derived()
-        } else {
-            None
-        };
+        let known = if !reads_again { record.derived() } else { None };
         let text_version = known.map_or(TEXT_VERSION, |derived| derived.text_version);
         let SplitText {
             text,
@@ -164,6 +178,7 @@ impl ProcessingJob<'_> {
             passages,
             encoding,
             notes,
+            lacks_images,
         } = match known {
             // Only its vectors are missing.
             Some(derived) => self.known(derived).await?,
@@ -176,7 +191,7 @@ impl ProcessingJob<'_> {
         }
         let segment = match vectors {
             Some(vectors) => segment.with_vectors(vectors),
-            None if known.is_some() && !passages.is_empty() => return Err(ProcessingError::NoVectors),
+            None if known.is_some() && !passages.is_empty() => return Err(ProcessingError::NoModel),
             None => segment,
         };
         let count = segment.len() as u32;
@@ -194,6 +209,7 @@ impl ProcessingJob<'_> {
             encoding,
             notes,
             terms_version: TERMS_VERSION,
+            lacks_images,
         })
     }
 
@@ -221,6 +237,7 @@ impl ProcessingJob<'_> {
             passages,
             encoding: derived.encoding.clone(),
             notes: derived.notes.clone(),
+            lacks_images: derived.lacks_images,
         })
     }
 
@@ -259,6 +276,7 @@ impl ProcessingJob<'_> {
                         // Only a document that is a picture has features of its own.
                         look = if kind == Kind::Picture { seen.look } else { None };
                     }
+                    Err(error) if error.is_temporary() => return Err(ProcessingError::NoModel),
                     Err(error) => {
                         notes.omissions.add(&format!("images ({error})"));
                         no_text.image_error = Some(error);
@@ -282,6 +300,7 @@ impl ProcessingJob<'_> {
             no_text.unread_parts = notes.unread();
             return Err(DocumentError::NoText(Box::new(no_text)).into());
         }
+        let lacks_images = matches!(no_text.image_error, Some(VisionError::Missing(_)));
         let guess = encoding
             .as_deref()
             .filter(|name| !is_unicode(name) && record.encoding().is_none());
@@ -299,6 +318,7 @@ impl ProcessingJob<'_> {
             cut.segment = cut.segment.with_look(&look);
         }
         cut.encoding = encoding;
+        cut.lacks_images = lacks_images;
         cut.notes = notes.sentences();
         Ok(cut)
     }
@@ -358,6 +378,7 @@ struct SplitText {
     passages: Vec<PassageText>,
     encoding: Option<String>,
     notes: Vec<String>,
+    lacks_images: bool,
 }
 
 async fn cut(text: DocumentText, kind: Kind) -> Result<SplitText, ProcessingError> {
@@ -369,6 +390,7 @@ async fn cut(text: DocumentText, kind: Kind) -> Result<SplitText, ProcessingErro
             text: text.text.into(),
             encoding: None,
             notes: Vec::new(),
+            lacks_images: false,
         }
     };
     let done = blocking(work).await;

@@ -124,12 +124,6 @@ pub const RERANKER: ModelRequirement = ModelRequirement {
 
 /// Missing files of a model, with the folder where they belong.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "{}{job} requires {}. Run `{}`, or set TROUPE_MODELS to the folder with these files",
-    .lost_node.as_ref().map(|node| format!("node {node}, which has the model, is down; until it returns, ")).unwrap_or_default(),
-    .parts.join(" and "),
-    .fetch_commands.join("` and `")
-)]
 pub struct MissingFiles {
     job: &'static str,
     /// The library and the files that are missing, in words.
@@ -138,6 +132,21 @@ pub struct MissingFiles {
     pub fetch_commands: Vec<String>,
     /// The name of a node that has the model, but is down.
     pub(crate) lost_node: Option<String>,
+}
+
+impl std::fmt::Display for MissingFiles {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let job = self.job;
+        match &self.lost_node {
+            Some(node) => write!(formatter, "the model for {job} is on node {node}, which is down"),
+            None => write!(
+                formatter,
+                "{job} requires {}. Run `{}`, or set TROUPE_MODELS to the folder with these files",
+                self.parts.join(" and "),
+                self.fetch_commands.join("` and `")
+            ),
+        }
+    }
 }
 
 impl From<MissingFiles> for ModelStatus {

@@ -1,6 +1,7 @@
 //! The note that says how to install a model, below a result that its absence has limited.
 
 use serde_json::{Value, json};
+use troupe_protocol::api::{Warning, WarningCode};
 use troupe_protocol::model::RERANKER_NAME;
 use troupe_protocol::{
     api::NodeStatus,
@@ -59,6 +60,10 @@ pub async fn note(client: &Client, work: ModelWork, output: Output) {
 
 async fn describe(client: &Client, work: ModelWork) -> Option<String> {
     let status: NodeStatus = serde_json::from_value(client.get(&["status"], &[]).await.ok()?).ok()?;
+    let is_outage = |warning: &&Warning| warning.code == WarningCode::ModelsUnreachable;
+    if let Some(outage) = status.warnings.iter().find(is_outage) {
+        return Some(outage.text.clone());
+    }
     let install = |model: &ModelStatus| {
         let commands: Vec<String> = fetch_commands(model)
             .into_iter()

@@ -5,6 +5,7 @@ use std::{fmt::Write as _, process::ExitCode, time::Duration};
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use tokio::time::Instant;
+use troupe_protocol::consequence::{ConsequenceKind, Consequences};
 use troupe_protocol::{
     api::{Invitation, Page},
     cluster::{
@@ -345,6 +346,9 @@ async fn describe_drained(client: &Client, name: &str) -> String {
     // Troupe's own requests have no caller.
     page.items.retain(|call| call.principal.is_some());
     if page.items.is_empty() {
+        if let Some(need) = remaining_need(client, name).await {
+            return format!("drained {name}, but do not switch it off yet: {need}");
+        }
         return format!(
             "drained {name}. Its work, audit log and call records are on other nodes; the machine can be switched off"
         );
@@ -354,6 +358,15 @@ async fn describe_drained(client: &Client, name: &str) -> String {
          have ended, drain {name} again to copy their records",
         running_calls::describe_list(&page).trim_end()
     )
+}
+
+/// What the cluster still needs a drained node for.
+async fn remaining_need(client: &Client, name: &str) -> Option<String> {
+    let planned = json!({ "method": "POST", "path": format!("/api/v1/cluster/members/{name}/drain") });
+    let consequences: Consequences =
+        serde_json::from_value(client.post(&["previews"], &planned).await.ok()?).ok()?;
+    let mut items = consequences.items.into_iter();
+    Some(items.find(|item| item.kind == ConsequenceKind::Dependent)?.text)
 }
 
 /// A node as the cluster status describes it.

@@ -11,7 +11,7 @@ use troupe_documents::DocumentsHandle;
 use troupe_documents::ProducedFiles;
 use troupe_edge_api::rest::models::peers::ClusterPeers;
 use troupe_glazyr::GlazyrHandle;
-use troupe_multimodal::{pool::ModelPool, reranking::Reranker, speech::Speech, vision::Vision};
+use troupe_multimodal::{pool::ModelPool, speech::Speech, vision::Vision};
 use troupe_policy::CallSource;
 use troupe_provider_registry::{LanguageModelDependencies, LanguageModelHandle};
 use troupe_providers::connected::ConnectedModels;
@@ -42,7 +42,10 @@ pub(super) fn build(
     upstreams: &UpstreamsHandle,
     children: &mut Children,
 ) -> Result<AssistantHandles, StartError> {
-    let (system, top, store, cluster) = (ground.system, ground.top, ground.store, &ground.cluster);
+    let ServiceDependencies {
+        system, top, store, ..
+    } = *ground;
+    let cluster = &ground.cluster;
     let RecordHandles { access, registry, .. } = records;
     let (health_child, health) = health::child(
         system,
@@ -82,9 +85,8 @@ pub(super) fn build(
             node: cluster.node_id(),
         },
     )?;
-    let reranker = Reranker::new(&model_pool);
     let (documents, documents_child) =
-        documents::build(config, ground, &router, &vision, reranker, access.policy())?;
+        documents::build(config, ground, &router, &vision, &model_pool, access.policy())?;
     let calculator = builtin::calculator();
     let services = ConversationServices {
         store: ground.store.clone(),

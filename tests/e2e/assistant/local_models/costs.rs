@@ -22,18 +22,25 @@ async fn the_first_sound_with_the_models_of_another_node() {
             options = options.round_trip(Duration::from_millis(round_trip_ms));
         }
         let cluster = cluster_with(options, &parts::speech_models().unwrap(), 1).await;
-        let (bare, own) = (&cluster.nodes[1], &cluster.nodes[2]);
+        let bare = &cluster.nodes[1];
+        let own = &cluster.nodes[2];
         let question = speak(&own.api, QUESTION).await.unwrap();
         ask_aloud(own, &question).await;
-        let mut times = [Vec::new(), Vec::new()];
+        let mut turns = [Vec::new(), Vec::new()];
         for _ in 0..ROUNDS {
-            for (node, times) in [own, bare].into_iter().zip(&mut times) {
-                times.push(ask_aloud(node, &question).await.until_sound);
+            for (node, turns) in [own, bare].into_iter().zip(&mut turns) {
+                turns.push(ask_aloud(node, &question).await);
             }
         }
-        let [own, bare] = times.map(median);
+        let [own, bare] = turns.map(|turns| {
+            let stop = median(turns.iter().map(|turn| turn.until_stop).collect());
+            (
+                stop.as_millis(),
+                median(turns.iter().map(|turn| turn.until_sound).collect()).as_millis(),
+            )
+        });
         println!(
-            "{round_trip_ms} ms between the nodes: first sound after {own:.0?} with own models, {bare:.0?} without"
+            "{round_trip_ms} ms apart: end of speech and first sound after {own:?} ms with own models, {bare:?} without"
         );
     }
 }
@@ -48,17 +55,21 @@ async fn a_long_document_and_a_question_during_its_indexing() {
         .await;
     node.wait_embedding_model().await;
     let question = speak(&node.api, QUESTION).await.unwrap();
-    ask_aloud(&node, &question).await;
+    let answer_time = async || {
+        let turn = ask_aloud(&node, &question).await;
+        turn.until_sound - turn.until_stop
+    };
+    answer_time().await;
     let mut times = [const { Vec::new() }; 4];
     for seed in 0..3 {
-        times[0].push(ask_aloud(&node, &question).await.until_sound);
+        times[0].push(answer_time().await);
         for (at, node) in [(1, &plain), (2, &node)] {
             let file = long_pdf(200, seed);
             let began = Instant::now();
             add_document(&node.api, &format!("{seed}.pdf"), file).await;
             times[at].push(began.elapsed());
         }
-        times[3].push(ask_aloud(&node, &question).await.until_sound);
+        times[3].push(answer_time().await);
         let during = node.api.get("/api/v1/documents/search?q=vessel").await.ok();
         assert_eq!(
             during["is_incomplete"], true,
@@ -66,7 +77,9 @@ async fn a_long_document_and_a_question_during_its_indexing() {
         );
         complete_search(&node.api, "vessel").await;
     }
-    let [usual, without, with, during] = times.map(median);
-    println!("200 pages are searchable after {without:.0?} without models, {with:.0?} with them");
-    println!("first sound after {usual:.0?} as usual, {during:.0?} during the indexing");
+    let [usual, without, with, during] = times.map(|times| median(times).as_millis());
+    println!("200 pages are searchable after {without} ms without models, {with} ms with them");
+    println!(
+        "from the end of speech to the first sound: {usual} ms as usual, {during} ms during the indexing"
+    );
 }

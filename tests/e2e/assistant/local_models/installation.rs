@@ -59,7 +59,7 @@ impl Mirror {
 }
 
 /// The tests have the library of ONNX Runtime, but not the archive that a node would download.
-fn folder_with_runtime(models: &Path) -> TempDir {
+pub fn folder_with_runtime(models: &Path) -> TempDir {
     let folder = tempfile::tempdir().unwrap();
     for file in std::fs::read_dir(models).unwrap().map(Result::unwrap) {
         if file.file_name().to_string_lossy().starts_with("libonnxruntime") {

@@ -51,35 +51,39 @@ async fn speak(api: &Api, text: &str) -> Result<Vec<u8>, String> {
     }
 }
 
-/// A spoken question and its answer. The times count from the last chunk of sound.
+/// A spoken question and its answer.
 struct SpokenTurn {
     transcript: String,
+    /// From the start of the question until the node has noticed its end, and until the first sound of the answer.
     until_stop: Duration,
     until_sound: Duration,
 }
 
-/// Plays a question hands-free, in real time, with a little more silence than ends it.
+/// Plays a question hands-free and in real time, and then silence.
 async fn ask_aloud(node: &Node, question: &[u8]) -> SpokenTurn {
     let mut session = RealtimeSession::open(node).await;
-    let sound = [question, &[0; 30 * CHUNK_BYTES]].concat();
+    let mut chunks = question.chunks(CHUNK_BYTES);
     let mut ticks = tokio::time::interval(CHUNK_TIME);
-    for chunk in sound.chunks(CHUNK_BYTES) {
-        ticks.tick().await;
+    let began = Instant::now();
+    let mut play_until = async |kind| loop {
+        assert!(began.elapsed() < 2 * SETTLED_WITHIN, "no {kind}");
+        tokio::select! {
+            event = session.wait_for(kind) => return (event, began.elapsed()),
+            _ = ticks.tick() => {}
+        }
+        let audio = STANDARD.encode(chunks.next().unwrap_or(&[0; CHUNK_BYTES]));
         session
-            .send(json!({ "type": "input_audio_buffer.append", "audio": STANDARD.encode(chunk) }))
+            .send(json!({ "type": "input_audio_buffer.append", "audio": audio }))
             .await;
-    }
-    let ended = Instant::now();
-    session.wait_for("input_audio_buffer.speech_stopped").await;
-    let until_stop = ended.elapsed();
-    let heard = session
-        .wait_for("conversation.item.input_audio_transcription.completed")
-        .await;
-    session.wait_for("response.output_audio.delta").await;
+    };
+    let (_, until_stop) = play_until("input_audio_buffer.speech_stopped").await;
+    let (heard, _) = play_until("conversation.item.input_audio_transcription.completed").await;
+    let (_, until_sound) = play_until("response.output_audio.delta").await;
+    let transcript = heard["transcript"].as_str().unwrap().to_lowercase();
     SpokenTurn {
-        transcript: heard["transcript"].as_str().unwrap().to_lowercase(),
+        transcript,
         until_stop,
-        until_sound: ended.elapsed(),
+        until_sound,
     }
 }
 

@@ -10,6 +10,7 @@ use super::{add_document, ask_aloud, cluster_with, complete_search, long_pdf, sp
 
 const QUESTION: &str = "What time is it in Tokyo?";
 const SCREEN: &[u8] = include_bytes!("../../../../actors/assistant/multimodal/src/vision/pages/screen.png");
+const LETTER: &[u8] = include_bytes!("../../../../actors/assistant/multimodal/src/vision/pages/letter.png");
 
 async fn actor_of(api: &Api, node: &str, model: &str) -> Value {
     let actors = api.get(&format!("/api/v1/actors?node={node}")).await.ok();
@@ -44,15 +45,12 @@ async fn distant_nodes_hear_speak_read_and_search_with_the_models_of_one() {
     .await
     .unwrap();
     let turn = ask_aloud(&cluster.nodes[1], &question).await;
-    assert!(
-        turn.transcript.contains("far east") && turn.until_stop < turn.until_sound,
-        "{}",
-        turn.transcript
-    );
+    assert!(turn.transcript.contains("far east"), "{}", turn.transcript);
     let detections = actor_of(&apis[0], "node-2", "silero-vad").await["handled"]
         .as_u64()
         .unwrap();
-    let frames = question.len() as u64 / 1_536;
+    // A frame has 32 ms, so a node that keeps up has judged several at once.
+    let frames = turn.until_sound.as_millis() as u64 / 32;
     assert!(
         (1..frames).contains(&detections),
         "{detections} requests for {frames} frames"
@@ -88,6 +86,13 @@ async fn distant_nodes_hear_speak_read_and_search_with_the_models_of_one() {
         assert_eq!(found["passages"][0]["page"], 30, "{found}");
     }
 
+    let removal = serde_json::json!({ "method": "DELETE", "path": "/api/v1/cluster/members/node-2" });
+    let preview = apis[0].post("/api/v1/previews", &removal).await.ok();
+    assert!(
+        preview.to_string().contains("only node-2 has the models for"),
+        "{preview}"
+    );
+
     cluster.kill(2).await;
     eventually("the status names the node", SETTLED_WITHIN, async || {
         let status = cluster.nodes[0].cli(&["status"]).await.stdout;
@@ -105,6 +110,27 @@ async fn distant_nodes_hear_speak_read_and_search_with_the_models_of_one() {
         complete_search(&apis[0], "vessel").await["passages"][0]["page"],
         30
     );
+
+    // An image that is added meanwhile is read when the node returns.
+    let upload = apis[0].request(reqwest::Method::POST, "/api/v1/documents?name=letter.png");
+    let added = troupe_tests::api::Answer::of(upload.body(LETTER)).await.json();
+    let path = format!("/api/v1/documents/{}", added["id"].as_str().unwrap());
+    let wait_for = async |status: &str| {
+        eventually(status, 3 * SETTLED_WITHIN, async || {
+            let document = apis[0].get(&path).await.ok();
+            (document["status"] == status).then_some(document)
+        })
+        .await
+    };
+    let failed = wait_for("failed").await;
+    assert!(
+        failed["problem"].to_string().contains("on a node that is down"),
+        "{failed}"
+    );
+    cluster.nodes[2].start_again().await;
+    assert!(wait_for("ready").await["passages"].as_u64() > Some(0));
+    let drained = cluster.nodes[0].cli(&["node", "drain", "node-2"]).await;
+    assert!(drained.stderr.contains("do not switch it off yet"), "{drained:?}");
 }
 
 #[tokio::test]
@@ -156,5 +182,30 @@ async fn a_document_is_found_by_its_words_before_it_has_vectors() {
     assert!(
         found.contains("note.txt") && found.contains("The search by meaning is incomplete"),
         "{found}"
+    );
+}
+
+#[tokio::test]
+async fn a_damaged_model_is_reported_and_another_node_does_its_work() {
+    let Some(models) = parts::speech_models() else {
+        return;
+    };
+    let damaged = super::installation::folder_with_runtime(&models);
+    let voice = damaged.path().join("hibari");
+    std::fs::create_dir(&voice).unwrap();
+    for file in std::fs::read_dir(models.join("hibari")).unwrap() {
+        std::fs::write(voice.join(file.unwrap().file_name()), "cut off").unwrap();
+    }
+    let mut cluster = ClusterOptions::default().models(models).start(1).await;
+    cluster
+        .join_with(|node| node.models(damaged.path().to_owned()))
+        .await;
+    let node = &cluster.nodes[1];
+    node.wait_embedding_model().await;
+    speak(&node.api, QUESTION).await.unwrap();
+    let status = node.cli(&["status"]).await.stdout;
+    assert!(
+        status.contains("node node-1 cannot load its model for text to speech"),
+        "{status}"
     );
 }

@@ -10,7 +10,7 @@
   const TEXTS = {
     search: { without: "Without the model for semantic search, only keywords find tools.", installed: "Semantic search is installed." },
     documents: { without: "Without the models for semantic search, only keywords find passages.", installed: "Semantic search is installed." },
-    images: { without: "Without the models for images, Troupe cannot read photos, scans and screenshots.", installed: "The models for images are installed. Add the file again." },
+    images: { without: "Without the models for images, Troupe cannot read photos, scans and screenshots.", installed: "The models for images are installed. Ask again." },
   };
 
   /** Without the reranking model alone, semantic search still finds passages. */

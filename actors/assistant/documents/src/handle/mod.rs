@@ -16,6 +16,7 @@ use tokio::sync::watch;
 use troupe_blobs::{BlobError, BlobOwner, BlobService, RecordedBlobs};
 use troupe_cluster::ClusterHandle;
 use troupe_multimodal::embedding::Embedder;
+use troupe_multimodal::pool::ModelPool;
 use troupe_multimodal::reranking::Reranker;
 use troupe_policy::PolicyHandle;
 use troupe_protocol::access::Principal;
@@ -58,6 +59,8 @@ pub struct DocumentServices {
     pub read_picture: ReadPicture,
     /// Computes the vectors of texts.
     pub embedder: Embedder,
+    /// Tells when images can be read that could not before.
+    pub model_pool: ModelPool,
     pub passages: PassageSearch,
     /// Reranks the best passages.
     pub reranker: Reranker,
@@ -172,6 +175,7 @@ impl DocumentsHandle {
         services: DocumentServices,
     ) -> Result<(Self, ChildSpec), StoreError> {
         let DocumentServices {
+            model_pool,
             store,
             blobs,
             parser_process,
@@ -192,6 +196,7 @@ impl DocumentsHandle {
             parser_process,
             read_picture,
             embedder,
+            model_pool,
         };
         let follower = Mutex::new(RecordFollower::new(tools.trees.follow()));
         // Requests before the start of the actor need a view, too.

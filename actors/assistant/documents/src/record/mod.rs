@@ -10,7 +10,7 @@ use troupe_multimodal::embedding::OwnModel;
 use troupe_protocol::access::{KeyId, Principal};
 use troupe_protocol::document::cited_address;
 use troupe_protocol::document::{CollectionName, Document, DocumentId, DocumentStatus, StaleReason};
-use troupe_protocol::error::Problem;
+use troupe_protocol::error::{Problem, ProblemReason};
 use troupe_protocol::id::ConversationId;
 use troupe_protocol::time::Timestamp;
 use troupe_reading::{Kind, is_unicode};
@@ -127,6 +127,9 @@ pub struct DerivedFiles {
     /// and had two Chinese characters.
     #[serde(default, skip_serializing_if = "has_no_version")]
     pub terms_version: u32,
+    /// Whether its images were not read because no running node had the model.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_images: bool,
 }
 
 impl ProcessingStage {
@@ -306,6 +309,17 @@ impl DocumentRecord {
         };
         *text_version < TEXT_VERSION
             && Kind::of_media_type(&self.media_type).is_some_and(|kind| kind != Kind::Picture)
+    }
+
+    /// Whether the file is to be read again once there is a model for images.
+    pub fn lacks_images(&self) -> bool {
+        match &self.stage {
+            ProcessingStage::Ready(derived) => derived.lacks_images,
+            ProcessingStage::Failed { problem, .. } => {
+                problem.reason.as_deref() == Some(&ProblemReason::ImageModelMissing)
+            }
+            _ => false,
+        }
     }
 
     /// Whether an earlier release made the terms of its index.

@@ -25,7 +25,8 @@ impl Model for EmbeddingModel {
     async fn answer(runner: &Runner<'_, Self>, texts: Self::Input) -> Result<Vec<Vector>, WorkError> {
         let mut vectors = Vec::with_capacity(texts.len());
         while vectors.len() < texts.len() {
-            let (texts, done) = (Arc::clone(&texts), vectors.len());
+            let texts = Arc::clone(&texts);
+            let done = vectors.len();
             vectors.extend(
                 runner
                     .run(move |model, _| model.embed_first(&texts[done..]))

@@ -40,7 +40,8 @@ impl ModelPool {
         let _ = self.0.node.set(parts);
         let mailbox = Mailbox::new(system, path.child("offers"), 1);
         let spec = SupervisorSpec::new(system, path).intensity(RESTARTS);
-        let (pool, supervisor) = (self.clone(), spec.handle());
+        let pool = self.clone();
+        let supervisor = spec.handle();
         let offers = ChildSpec::actor(mailbox, move || OffersActor {
             pool: pool.clone(),
             supervisor: supervisor.clone(),

@@ -127,7 +127,7 @@ impl ModelPool {
     }
 
     /// Notified when any node gains or loses a model.
-    pub(crate) fn supply(&self) -> watch::Receiver<()> {
+    pub fn supply(&self) -> watch::Receiver<()> {
         self.0.supply.subscribe()
     }
 
@@ -188,6 +188,33 @@ impl ModelPool {
         by_node
             .into_iter()
             .map(|(node, jobs)| LostModels { node, jobs })
+            .collect()
+    }
+
+    /// The jobs of the models that no other running node has. `None` means this node.
+    pub fn jobs_only_of(&self, node: Option<NodeId>) -> Vec<&'static str> {
+        let own = self.0.own_offers.borrow().clone();
+        let others = self.0.others.lock();
+        let running = others.iter().filter(|(_, other)| !other.is_down);
+        let mut offers = Vec::from_iter(running.map(|(id, other)| (Some(*id), other.offers.clone())));
+        drop(others);
+        offers.push((None, own));
+        let is_only_there = |wanted: &ModelRequirement| {
+            let having = offers
+                .iter()
+                .filter(|(_, offers)| offers.contains_key(wanted.folder));
+            having.map(|(id, _)| *id).eq([node])
+        };
+        let all = self.models().into_iter().map(|model| model.requirement());
+        all.filter(is_only_there).map(|wanted| wanted.job).collect()
+    }
+
+    /// The folders of the models that this node has failed to load.
+    pub fn broken_models(&self) -> Vec<(ModelRequirement, PathBuf)> {
+        let broken = self.models().into_iter().filter(|model| model.status().is_broken);
+        let with_folder = |wanted: ModelRequirement| Some((wanted, wanted.find(self.folders()).ok()?.folder));
+        broken
+            .filter_map(|model| with_folder(model.requirement()))
             .collect()
     }
 

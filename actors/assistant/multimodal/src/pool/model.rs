@@ -357,7 +357,8 @@ impl<M: Model> PooledModel<M> {
         input: &M::Input,
         priority: Priority,
     ) -> Result<M::Output, WorkError> {
-        let (name, job) = (self.local.wanted.folder, self.worker().name());
+        let name = self.local.wanted.folder;
+        let job = self.worker().name();
         let unavailable = |reason: String| WorkError::Unavailable {
             job,
             node: self.pool.name_of(node).unwrap_or_else(|| node.to_string()),

@@ -5,12 +5,10 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use troupe_protocol::wire::{decode_body, encode_body};
 
 use crate::onnx::ModelError;
 use crate::worker::WorkError;
-
-/// Bounds what a damaged length can allocate.
-const DECODED_BYTES_MAX: usize = 1024 * 1024 * 1024;
 
 /// The installed models of a node, by name.
 pub type Offers = BTreeMap<String, Offer>;
@@ -52,12 +50,9 @@ impl From<&WorkError> for Refusal {
 }
 
 pub(super) fn encode(message: &impl Serialize) -> Option<Bytes> {
-    bincode::serde::encode_to_vec(message, bincode::config::standard())
-        .ok()
-        .map(Bytes::from)
+    encode_body(message).ok().map(Bytes::from)
 }
 
 pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
-    let configuration = bincode::config::standard().with_limit::<DECODED_BYTES_MAX>();
-    Some(bincode::serde::decode_from_slice(bytes, configuration).ok()?.0)
+    decode_body(bytes).ok()
 }

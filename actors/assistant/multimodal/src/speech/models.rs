@@ -167,7 +167,7 @@ impl SpeechModels {
     }
 
     fn usual_voice(&self) -> Option<Voice> {
-        self.usual.filter(|_| self.kokoro.is_there())
+        if self.kokoro.is_there() { self.usual } else { None }
     }
 
     pub async fn look(

@@ -11,7 +11,7 @@ use crate::worker::WorkError;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum VisionError {
     /// Files of a model are not there. People who chat read this message, so only the status names files and commands.
-    #[error("the model that reads text in images is not installed; an administrator can install it")]
+    #[error("the model that reads text in images is {}", absence(.0))]
     Missing(#[from] MissingFiles),
     /// The file is no picture that can be read.
     #[error("cannot read the image: {0}")]
@@ -25,6 +25,23 @@ pub enum VisionError {
     /// The model did not do it.
     #[error(transparent)]
     Work(WorkError),
+}
+
+fn absence(files: &MissingFiles) -> &'static str {
+    match files.lost_node {
+        Some(_) => "on a node that is down",
+        None => "not installed; an administrator can install it",
+    }
+}
+
+impl VisionError {
+    /// Whether the same picture may be read in a moment.
+    pub fn is_temporary(&self) -> bool {
+        matches!(
+            self,
+            Self::Work(WorkError::Overloaded(_) | WorkError::Unavailable { .. })
+        )
+    }
 }
 
 impl From<WorkError> for VisionError {

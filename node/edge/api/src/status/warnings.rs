@@ -1,11 +1,12 @@
 //! Collects the warnings of the node's parts.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 use troupe_backup::LastBackup;
 use troupe_config::BackupConfig;
 use troupe_monitoring::history::review_tool_changes;
-use troupe_multimodal::pool::LostModels;
+use troupe_multimodal::{files::ModelRequirement, pool::LostModels};
 use troupe_protocol::cluster::MemberState;
 use troupe_protocol::{
     api::{Remedy, RemedyAction, Severity, Warning, WarningCode, WarningScope},
@@ -51,6 +52,7 @@ pub fn own_warnings(state: &ApiState, reports: &[ActorReport]) -> Vec<Warning> {
     warnings.extend(state.scim_reports.warning());
     warnings.extend(setup::other_files_warning(state));
     warnings.extend(state.language_model.warnings());
+    warnings.extend(broken_model_warnings(state));
     warnings.extend(state.events.webhook_warning());
     warnings.extend(state.events.audit_sender().delivery_warnings());
     match &state.certificates {
@@ -90,6 +92,32 @@ pub(crate) async fn shared_warnings(state: &ApiState, cluster: &ClusterStatus) -
     warnings.extend(state.placement.warnings());
     warnings.extend(setup::warnings(state));
     warnings
+}
+
+/// Other nodes do their work, so nothing else shows the fault.
+fn broken_model_warnings(state: &ApiState) -> Vec<Warning> {
+    let embedder = state.router.embedder();
+    let mut broken = state.model_pool.broken_models();
+    // That has a warning already.
+    broken.retain(|(model, _)| embedder.is_ready() || embedder.local_model() != Some(*model));
+    let node = &state.node_name;
+    let describe = |(model, folder): (ModelRequirement, PathBuf)| {
+        let reason = format!("node {node} cannot load its model for {}", model.job);
+        let advice = format!(
+            "delete {} on {node}, and run `troupe model fetch {}` there",
+            folder.display(),
+            model.folder
+        );
+        Warning::new(
+            WarningCode::ModelAbsent,
+            WarningScope::Node,
+            "A local model is damaged",
+            reason,
+        )
+        .with_subject(model.folder)
+        .with_remedy(Remedy::manual("Install the model again", advice))
+    };
+    broken.into_iter().map(describe).collect()
 }
 
 fn lost_models_warning(LostModels { node, jobs }: LostModels) -> Warning {

@@ -89,7 +89,9 @@ impl AudioInput {
             return;
         }
         let frames: Arc<[f32]> = std::mem::take(&mut self.unjudged).into();
-        let (speech, memory, samples) = (self.speech.clone(), self.memory.clone(), Arc::clone(&frames));
+        let speech = self.speech.clone();
+        let memory = self.memory.clone();
+        let samples = Arc::clone(&frames);
         let probabilities = Box::pin(async move { speech.detect_voice(memory, samples).await });
         self.judgement = Some(Judgement {
             frames,

@@ -78,6 +78,7 @@ impl ChangeEffects {
                 .iter()
                 .map(|warning| ConsequenceKind::Warning.of(warning)),
         );
+        all.extend(self.node.and_then(|node| last_models(state, node)));
         // A planner neither reads nor owns the calls.
         if principal.may(Role::Operator) || self.remaining.is_none() {
             all.extend(calls::running(state, &self.withdrawn, self.node).await);
@@ -92,6 +93,18 @@ impl ChangeEffects {
         }
         Ok(all)
     }
+}
+
+fn last_models(state: &ApiState, node: NodeId) -> Option<Consequence> {
+    let jobs = state
+        .model_pool
+        .jobs_only_of((node != state.node_id).then_some(node));
+    let name = state.cluster.name_of(node);
+    let text = format!(
+        "only {name} has the models for {}; `troupe model install --on NODE` gives them to another node",
+        jobs.join(", ")
+    );
+    (!jobs.is_empty()).then(|| ConsequenceKind::Dependent.of(text))
 }
 
 fn lockout(before: &Policy, after: &Policy, principal: &Principal) -> Option<Consequence> {

@@ -13,7 +13,8 @@ pub(super) fn changed(before: &Policy, after: &Policy) -> Vec<Consequence> {
         let Some(user) = after.user(former.id) else {
             continue;
         };
-        let (had, has) = (delegated(before, former), delegated(after, user));
+        let had = delegated(before, former);
+        let has = delegated(after, user);
         let mut lost = Vec::from_iter(had.difference(&has).cloned());
         let mut gained = Vec::from_iter(has.difference(&had).cloned());
         if user.role < former.role {

@@ -16,7 +16,7 @@ use troupe_edge::peer::{PeerClient, try_send};
 use troupe_edge::{ApiError, ApiPath, ApiResult, Caller};
 use troupe_multimodal::pool::{ModelPeers, ModelPool};
 use troupe_protocol::cluster::{ClusterFormat, MemberState};
-use troupe_protocol::{access::Principal, error::Code, id::NodeId};
+use troupe_protocol::{access::Principal, error::Code, id::NodeId, wire::BODY_BYTES_MAX};
 use troupe_runtime::Deadline;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
@@ -24,8 +24,6 @@ use crate::state::ApiState;
 
 const RPC: StatusRpc = StatusRpc::new("model_offers");
 const OFFERS_KEY: &str = "offers";
-/// Above the largest picture that a node takes.
-const BODY_BYTES_MAX: usize = 512 * 1024 * 1024;
 /// For a request with its wait in the queue. The other node's `edge.request_timeout_ms` usually ends it first.
 const TIMEOUT: Duration = Duration::from_secs(150);
 
