@@ -159,10 +159,14 @@ fn describe(referrer: &Referrer, leaves_allow_rules: bool) -> String {
                 Ok(_) => format!("the rule \"{text}\""),
                 Err(_) => format!("the rule {object} ({text})"),
             };
-            match leaves_allow_rules && rule.effect == RuleEffect::Allow && rule.servers.contains(named) {
-                true if rule.servers.len() == 1 => format!("{title} is removed with {named}"),
-                true => format!("{named} is taken out of {title}"),
-                false => format!("{title} names {named}"),
+            let is_taken_out =
+                leaves_allow_rules && rule.effect == RuleEffect::Allow && rule.servers.contains(named);
+            if !is_taken_out {
+                format!("{title} names {named}")
+            } else if rule.servers.len() == 1 {
+                format!("{title} is removed with {named}")
+            } else {
+                format!("{named} is taken out of {title}")
             }
         }
         ("keys", _) => format!("the key {object} is restricted to {named}"),
