@@ -166,8 +166,9 @@ async fn a_server_starts_once_its_missing_secret_is_set() {
     node.wait_online("keyed").await;
     let shown = node.cli(&["server", "show", "keyed"]).await.ok();
     assert!(!shown.contains("last error"), "{shown}");
-    let removed = node.cli(&["secret", "remove", "late"]).await.ok();
-    assert!(removed.contains("at their next start: keyed"), "{removed}");
+    let removed = node.cli(&["secret", "remove", "late"]).await;
+    assert!(removed.stderr.contains("keyed needs late"), "{removed:?}");
+    removed.ok();
 }
 
 /// Gives the node the three secrets: by name and by environment to a real server, by header to a remote one.
@@ -316,8 +317,8 @@ async fn a_secret_is_write_only_and_guarded() {
         .await
         .ok();
     let read = node.api.get("/api/v1/secrets/token").await;
-    assert!(read.status == 404 || read.status == 405, "{read:?}");
     assert_clean("the answer", read.text.as_bytes());
+    assert_eq!(read.ok()["name"], "token");
     let made = node
         .api
         .post("/api/v1/keys", &json!({ "name": "op", "role": "operator" }))

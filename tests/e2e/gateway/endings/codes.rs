@@ -14,6 +14,7 @@ pub const NO_ENDINGS: &[(&str, &[Code])] = &[
         TooManyLimits, GuardNotFound, InvalidGuard, TooManyGuards, ToolChangeNotFound, InvalidSetting,
         RecordNotFound, ActorNotFound, ConfirmationMissing, TraceNotFound, NodeNotFound, NodeNameTaken,
         JoinRefused, MajorityNeeded, BackupInvalid, ClusterSettingsDiffer, NodeRunsLongCalls,
+        PreconditionFailed,
     ]),
     ("they end a question before or after its calls", &[
         NothingFits, ConversationNotFound, TurnInProgress, PlannerUnavailable, ModelMissing, CallDenied,

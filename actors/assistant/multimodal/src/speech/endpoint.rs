@@ -1,7 +1,5 @@
 //! An OpenAI-compatible endpoint listens and speaks. Source: OpenAI API reference, "Create transcription", "Create speech".
 
-use std::sync::Arc;
-
 use futures::future::BoxFuture;
 use reqwest::multipart::{Form, Part};
 use serde::Deserialize;
@@ -12,7 +10,7 @@ use super::kokoro::Voice;
 use super::language::Language;
 use super::sound::decode::decode_at;
 use super::sound::{HEARD_HZ, SPOKEN_HZ, pcm};
-use super::{Priority, SECONDS_MAX, Speak, SpeechError, Transcribe, Transcript};
+use super::{Priority, Recording, SECONDS_MAX, Speak, SpeechError, Transcribe, Transcript};
 use crate::endpoint::usage::EndpointTotals;
 use crate::endpoint::{EndpointAddress, EndpointClient, EndpointError};
 
@@ -77,7 +75,7 @@ impl SpeechEndpoint {
 impl Transcribe for SpeechEndpoint {
     fn transcribe(
         &self,
-        sound: Arc<[f32]>,
+        Recording { samples: sound, .. }: Recording,
         language: Option<Language>,
         _: Priority,
     ) -> BoxFuture<'_, Result<Transcript, SpeechError>> {

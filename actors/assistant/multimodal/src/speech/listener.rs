@@ -2,6 +2,7 @@
 //!
 //! Sound is buffered while it may belong to an utterance: during speech and the moment before.
 
+use super::Recording;
 use super::activity::FRAME_SAMPLES;
 use super::sound::HEARD_HZ;
 
@@ -33,7 +34,7 @@ pub enum SpeechEvent {
         /// When, from the beginning of all sound.
         at_ms: u64,
         /// The sound, with what belongs to it.
-        sound: Vec<f32>,
+        sound: Recording,
     },
 }
 
@@ -44,6 +45,8 @@ pub struct UtteranceDetector {
     rest: Vec<f32>,
     /// What may belong to speech.
     buffer: Vec<f32>,
+    /// How likely each of its last frames is speech.
+    probabilities: Vec<f32>,
     /// Samples that have gone by before it.
     gone: u64,
     /// Frames in a row that sound like speech, before it counts as such.
@@ -65,6 +68,7 @@ impl UtteranceDetector {
     /// Takes sound in that is kept whatever it is, until it is taken.
     pub fn keep(&mut self, samples: &[f32]) {
         self.buffer.extend_from_slice(samples);
+        self.probabilities.clear();
     }
 
     /// What follows from what the model says of these frames.
@@ -77,6 +81,7 @@ impl UtteranceDetector {
         let mut heard = Vec::new();
         for (frame, probability) in frames.chunks(FRAME_SAMPLES).zip(probabilities) {
             self.buffer.extend_from_slice(frame);
+            self.probabilities.push(*probability);
             if self.speaks {
                 let is_silent = *probability < hearing.threshold - HYSTERESIS;
                 self.silent = if is_silent { self.silent + 1 } else { 0 };
@@ -119,6 +124,7 @@ impl UtteranceDetector {
         self.likely = 0;
         self.silent = 0;
         self.speaks = false;
+        self.probabilities.clear();
         std::mem::take(&mut self.buffer)
     }
 
@@ -129,7 +135,12 @@ impl UtteranceDetector {
         self.likely = 0;
         self.silent = 0;
         self.speaks = false;
-        let sound = std::mem::take(&mut self.buffer);
+        let probabilities = std::mem::take(&mut self.probabilities);
+        let is_judged = probabilities.len() == self.frames_buffered();
+        let sound = Recording {
+            samples: std::mem::take(&mut self.buffer).into(),
+            speech_probabilities: is_judged.then_some(probabilities),
+        };
         SpeechEvent::Stopped { at_ms, sound }
     }
 
@@ -137,6 +148,12 @@ impl UtteranceDetector {
         let old = self.buffer.len().saturating_sub(samples);
         self.buffer.drain(..old);
         self.gone += old as u64;
+        let old = self.probabilities.len().saturating_sub(self.frames_buffered());
+        self.probabilities.drain(..old);
+    }
+
+    fn frames_buffered(&self) -> usize {
+        self.buffer.len().div_ceil(FRAME_SAMPLES)
     }
 
     fn now_ms(&self) -> u64 {
@@ -181,8 +198,19 @@ mod tests {
             panic!("{stopped:?}")
         };
         assert_eq!(*at_ms, (1_101 + 40 + 16 + 16) * 32);
-        assert_eq!(sound.len() / FRAME_SAMPLES, 10 + 40 + 16 + 16);
+        assert_eq!(sound.samples.len() / FRAME_SAMPLES, 10 + 40 + 16 + 16);
+        let of_frames = sound.samples.iter().step_by(FRAME_SAMPLES).copied();
+        assert_eq!(sound.speech_probabilities, Some(of_frames.collect()));
         assert!(listener.buffered_seconds() < 1);
+    }
+
+    #[test]
+    fn sound_that_was_kept_unjudged_has_no_probabilities() {
+        let mut listener = UtteranceDetector::default();
+        listener.heard(&[0.0; 4 * FRAME_SAMPLES], &[0.9; 4], &HEARING);
+        listener.keep(&[0.0; FRAME_SAMPLES]);
+        let sound = vec![0.0; 5 * FRAME_SAMPLES].into();
+        assert_eq!(listener.stop(), SpeechEvent::Stopped { at_ms: 160, sound });
     }
 
     #[test]

@@ -70,12 +70,30 @@ pub struct SaidPart {
     pub text: String,
 }
 
-/// Writes down what is said. Sound is samples of one channel at [`HEARD_HZ`](sound::HEARD_HZ).
+/// Sound that is to be written down.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Recording {
+    /// Of one channel, at [`HEARD_HZ`](sound::HEARD_HZ).
+    pub samples: Arc<[f32]>,
+    /// How likely each frame is speech, if voice detection has judged all of them.
+    speech_probabilities: Option<Vec<f32>>,
+}
+
+impl From<Vec<f32>> for Recording {
+    fn from(samples: Vec<f32>) -> Self {
+        Self {
+            samples: samples.into(),
+            speech_probabilities: None,
+        }
+    }
+}
+
+/// Writes down what is said.
 pub trait Transcribe: Send + Sync {
     /// What is said in this sound, in this language; in any, where none is stated.
     fn transcribe(
         &self,
-        sound: Arc<[f32]>,
+        recording: Recording,
         language: Option<Language>,
         priority: Priority,
     ) -> BoxFuture<'_, Result<Transcript, SpeechError>>;
@@ -219,7 +237,7 @@ impl Speech {
     /// When no model is available.
     pub async fn transcribe(
         &self,
-        sound: Arc<[f32]>,
+        recording: Recording,
         spoken: LanguageHint,
         priority: Priority,
     ) -> Result<Transcript, SpeechError> {
@@ -233,15 +251,15 @@ impl Speech {
             if is_any {
                 self.models.require_languages()?;
             }
-            return self.models.transcribe(sound, language, priority).await;
+            return self.models.transcribe(recording, language, priority).await;
         };
         let asked = endpoint
-            .transcribe(Arc::clone(&sound), language.clone(), priority)
+            .transcribe(recording.clone(), language.clone(), priority)
             .await;
         match asked {
             Err(error) if self.models.hears(language.as_ref()).state == ModelState::Ready => {
                 tracing::warn!(%error, "falling back to the node's own speech recognition");
-                self.models.transcribe(sound, language, priority).await
+                self.models.transcribe(recording, language, priority).await
             }
             answer => answer,
         }

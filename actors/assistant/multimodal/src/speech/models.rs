@@ -1,6 +1,5 @@
 //! The speech models of the cluster. Long recordings are transcribed in parts, so that live speech does not wait for a file.
 
-use std::ops::Range;
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
@@ -12,8 +11,9 @@ use super::kokoro::{Kokoro, Voice};
 use super::language::Language;
 use super::moonshine::Moonshine;
 use super::sound::HEARD_HZ;
+use super::sound::samples::PackedSamples;
 use super::whisper::{DecodedSpeech, Whisper};
-use super::{Priority, SaidPart, Speak, SpeechError, Transcribe, Transcript, pauses};
+use super::{Priority, Recording, SaidPart, Speak, SpeechError, Transcribe, Transcript, pauses};
 use crate::files::{HIBARI, KOKORO, MOONSHINE, ModelRequirement, SILERO, WHISPER};
 use crate::pool::{Model, ModelPool, PooledModel, Runner};
 use crate::worker::WorkError;
@@ -26,13 +26,13 @@ const GUESSED_SAMPLES_MIN: usize = 5 * HEARD_HZ as usize;
 const AMPLITUDE_MAX: f32 = 4.0;
 
 impl Model for VoiceDetector {
-    type Input = (DetectorState, Arc<[f32]>);
+    type Input = (DetectorState, PackedSamples);
     type Output = (Vec<f32>, DetectorState);
     const IS_URGENT: bool = false;
 
     async fn answer(
         runner: &Runner<'_, Self>,
-        (mut memory, samples): Self::Input,
+        (mut memory, PackedSamples(samples)): Self::Input,
     ) -> Result<Self::Output, WorkError> {
         runner
             .run(move |model, _| Ok((model.look(&mut memory, &samples)?, memory)))
@@ -41,21 +41,21 @@ impl Model for VoiceDetector {
 }
 
 impl Model for Moonshine {
-    type Input = Arc<[f32]>;
+    type Input = PackedSamples;
     type Output = String;
 
     async fn answer(runner: &Runner<'_, Self>, samples: Self::Input) -> Result<String, WorkError> {
-        runner.run(move |model, _| model.write_down(&samples)).await
+        runner.run(move |model, _| model.write_down(&samples.0)).await
     }
 }
 
 impl Model for Whisper {
-    type Input = (Arc<[f32]>, Option<Language>);
+    type Input = (PackedSamples, Option<Language>);
     type Output = DecodedSpeech;
 
     async fn answer(
         runner: &Runner<'_, Self>,
-        (samples, language): Self::Input,
+        (PackedSamples(samples), language): Self::Input,
     ) -> Result<DecodedSpeech, WorkError> {
         runner
             .run(move |model, is_wanted| model.write_down(&samples, language.as_ref(), is_wanted))
@@ -66,27 +66,27 @@ impl Model for Whisper {
 impl Model for Hibari {
     /// A sentence, and the speed.
     type Input = (String, f32);
-    type Output = Vec<f32>;
+    type Output = PackedSamples;
 
     async fn answer(
         runner: &Runner<'_, Self>,
         (sentence, speed): Self::Input,
-    ) -> Result<Vec<f32>, WorkError> {
-        runner.run(move |model, _| model.say(&sentence, speed)).await
+    ) -> Result<PackedSamples, WorkError> {
+        let said = runner.run(move |model, _| model.say(&sentence, speed));
+        Ok(PackedSamples(said.await?.into()))
     }
 }
 
 impl Model for Kokoro {
     type Input = (String, Voice, f32);
-    type Output = Vec<f32>;
+    type Output = PackedSamples;
 
     async fn answer(
         runner: &Runner<'_, Self>,
         (sentence, voice, speed): Self::Input,
-    ) -> Result<Vec<f32>, WorkError> {
-        runner
-            .run(move |model, _| model.say(&sentence, voice, speed))
-            .await
+    ) -> Result<PackedSamples, WorkError> {
+        let said = runner.run(move |model, _| model.say(&sentence, voice, speed));
+        Ok(PackedSamples(said.await?.into()))
     }
 }
 
@@ -176,12 +176,15 @@ impl SpeechModels {
         samples: Arc<[f32]>,
         priority: Priority,
     ) -> Result<(Vec<f32>, DetectorState), SpeechError> {
-        Ok(self.activity.run((memory, samples), priority).await?)
+        Ok(self
+            .activity
+            .run((memory, PackedSamples(samples)), priority)
+            .await?)
     }
 
     async fn listen(
         &self,
-        sound: Arc<[f32]>,
+        recording: Recording,
         stated: Option<Language>,
         priority: Priority,
     ) -> Result<Transcript, SpeechError> {
@@ -195,12 +198,17 @@ impl SpeechModels {
         let mut parts = Vec::new();
         let mut spoken = stated.clone();
         let mut guessed = None;
-        for part in self.parts(&sound, priority).await? {
+        let sound = recording.samples;
+        let probabilities = match recording.speech_probabilities {
+            Some(known) => known,
+            None => self.speech_probabilities(&sound, priority).await?,
+        };
+        for part in pauses::parts(&probabilities, sound.len()) {
             let seconds = part.start as f32 / HEARD_HZ as f32..part.end as f32 / HEARD_HZ as f32;
             let is_long = part.len() >= GUESSED_SAMPLES_MIN;
             let known = stated.clone().or_else(|| guessed.clone());
             let written = self
-                .write_down(listener, sound[part].into(), known, priority)
+                .write_down(listener, PackedSamples(sound[part].into()), known, priority)
                 .await?;
             if written.text.is_empty() {
                 continue;
@@ -223,8 +231,7 @@ impl SpeechModels {
         })
     }
 
-    /// The parts with speech, split at pauses.
-    async fn parts(&self, sound: &[f32], priority: Priority) -> Result<Vec<Range<usize>>, SpeechError> {
+    async fn speech_probabilities(&self, sound: &[f32], priority: Priority) -> Result<Vec<f32>, SpeechError> {
         let mut memory = DetectorState::default();
         let mut probabilities = Vec::new();
         for block in sound.chunks(LOOKED_AT_SAMPLES) {
@@ -232,13 +239,13 @@ impl SpeechModels {
             probabilities.extend(found);
             memory = after;
         }
-        Ok(pauses::parts(&probabilities, sound.len()))
+        Ok(probabilities)
     }
 
     async fn write_down(
         &self,
         listener: ModelRequirement,
-        sound: Arc<[f32]>,
+        sound: PackedSamples,
         language: Option<Language>,
         priority: Priority,
     ) -> Result<DecodedSpeech, SpeechError> {
@@ -254,11 +261,11 @@ impl SpeechModels {
 impl Transcribe for SpeechModels {
     fn transcribe(
         &self,
-        sound: Arc<[f32]>,
+        recording: Recording,
         language: Option<Language>,
         priority: Priority,
     ) -> BoxFuture<'_, Result<Transcript, SpeechError>> {
-        Box::pin(self.listen(sound, language, priority))
+        Box::pin(self.listen(recording, language, priority))
     }
 }
 
@@ -275,10 +282,11 @@ impl Speak for SpeechModels {
                 return Err(SpeechError::UnsupportedScript);
             }
             self.hibari.pool().wait_for_offers().await;
-            checked(match voice.or_else(|| self.usual_voice()) {
+            let PackedSamples(samples) = match voice.or_else(|| self.usual_voice()) {
                 Some(voice) => self.kokoro.run((sentence, voice, speed), priority).await?,
                 None => self.hibari.run((sentence, speed), priority).await?,
-            })
+            };
+            checked(samples.to_vec())
         })
     }
 }

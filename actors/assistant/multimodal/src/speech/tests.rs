@@ -193,13 +193,13 @@ async fn speech_is_transcribed_while_it_continues() {
         listener::SpeechEvent::Stopped { sound, .. } => Some(sound.clone()),
         listener::SpeechEvent::Started { .. } => None,
     });
-    let utterances: Vec<Vec<f32>> = stopped.collect();
+    let utterances: Vec<Recording> = stopped.collect();
     assert!(started == utterances.len() && started > 0, "{started}");
     let mut text = String::new();
     for utterance in utterances {
         text.push_str(
             &speech
-                .transcribe(utterance.into(), LanguageHint::Usual, Priority::Live)
+                .transcribe(utterance, LanguageHint::Usual, Priority::Live)
                 .await
                 .unwrap()
                 .text,

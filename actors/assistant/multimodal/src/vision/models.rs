@@ -40,7 +40,7 @@ impl Serialize for Picture {
 
 impl<'de> Deserialize<'de> for Picture {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let file = Vec::<u8>::deserialize(deserializer)?.into();
+        let file = Bytes::deserialize(deserializer)?;
         Ok(Self { file, pixels: None })
     }
 }

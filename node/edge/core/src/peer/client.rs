@@ -1,5 +1,5 @@
 //! HTTP requests to other nodes. A connection serves one request at a time, so that dropping the response ends the request at the
-//! other node. After a complete response, the connection is kept for a moment and reused.
+//! other node. After a complete response, the connection is kept and reused.
 
 use std::{
     collections::HashMap,
@@ -40,8 +40,10 @@ const NOT_HANDED_ON: [HeaderName; 10] = [
 /// Timeout for connecting to another node.
 const CONNECT_TIME_MAX: Duration = Duration::from_secs(2);
 
-/// How long an idle connection is kept; the other node keeps it longer.
+/// How long an idle connection is kept. A request on one whose other end has vanished has an unknown outcome.
 const IDLE_TIME_MAX: Duration = Duration::from_secs(3);
+/// The same where that does no harm: longer than the pause between two questions. The other node keeps it longer.
+const REPEATABLE_IDLE_TIME_MAX: Duration = Duration::from_secs(45);
 /// Maximum number of idle connections per node.
 const IDLE_PER_NODE_MAX: usize = 64;
 
@@ -78,6 +80,7 @@ impl From<PeerError> for ApiError {
 pub struct PeerClient {
     cluster: ClusterHandle,
     idle: Arc<IdleConnections>,
+    idle_time_max: Duration,
 }
 
 impl PeerClient {
@@ -85,6 +88,15 @@ impl PeerClient {
         Self {
             cluster,
             idle: Arc::default(),
+            idle_time_max: IDLE_TIME_MAX,
+        }
+    }
+
+    /// For requests that can be repeated without harm, to nodes of format 7 or later.
+    pub fn for_repeatable_requests(cluster: ClusterHandle) -> Self {
+        Self {
+            idle_time_max: REPEATABLE_IDLE_TIME_MAX,
+            ..Self::new(cluster)
         }
     }
 }
@@ -183,8 +195,8 @@ fn continue_trace(headers: &mut HeaderMap) {
 struct PeerConnection {
     sender: http1::SendRequest<Body>,
     work: ConnectionDriver,
-    /// When it was last used.
-    used: Instant,
+    /// Until when it may be used again.
+    expires: Instant,
 }
 
 /// The future that drives the connection.
@@ -201,15 +213,15 @@ impl IdleConnections {
     fn take(&self, node: NodeId) -> Option<PeerConnection> {
         let mut waiting = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let of_node = waiting.get_mut(&node)?;
-        of_node.retain(|connection| connection.used.elapsed() < IDLE_TIME_MAX);
+        of_node.retain(|connection| connection.expires > Instant::now());
         of_node.pop()
     }
 
-    fn put(&self, node: NodeId, mut connection: PeerConnection) {
-        connection.used = Instant::now();
+    fn put(&self, node: NodeId, mut connection: PeerConnection, idle_time_max: Duration) {
+        connection.expires = Instant::now() + idle_time_max;
         let mut waiting = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         waiting.retain(|_, connections| {
-            connections.retain(|connection| connection.used.elapsed() < IDLE_TIME_MAX);
+            connections.retain(|connection| connection.expires > Instant::now());
             !connections.is_empty()
         });
         let of_node = waiting.entry(node).or_default();
@@ -229,7 +241,7 @@ async fn connect(peers: &PeerClient, node: NodeId, deadline: Deadline) -> Result
     Ok(PeerConnection {
         sender,
         work: Box::pin(connection),
-        used: Instant::now(),
+        expires: Instant::now(),
     })
 }
 
@@ -336,7 +348,9 @@ impl Drop for BodyWithConnection {
         if let Some(connection) = self.connection.take()
             && self.body.is_end_stream()
         {
-            self.peers.idle.put(self.node, connection);
+            self.peers
+                .idle
+                .put(self.node, connection, self.peers.idle_time_max);
         }
     }
 }

@@ -37,7 +37,7 @@ const CONNECTIONS_MAX: usize = 1_024;
 const REFUSALS_MAX: usize = 64;
 
 /// Timeout for headers, and between requests: longer than another node keeps an idle connection.
-const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
+const HEADER_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Streams that other nodes opened. They survive a restart of the actor.
 pub type PeerStreams = Arc<Mutex<mpsc::Receiver<HttpStream>>>;

@@ -12,7 +12,7 @@ use troupe_edge::Caller;
 use troupe_edge::body::BodyPermit;
 use troupe_edge::state::LiveClient;
 use troupe_multimodal::speech::listener::SpeechEvent;
-use troupe_multimodal::speech::{Priority, SpeechError, Transcript};
+use troupe_multimodal::speech::{Priority, Recording, SpeechError, Transcript};
 use troupe_protocol::{
     conversation::ConversationEvent,
     error::Code,
@@ -243,7 +243,7 @@ impl RealtimeClient {
             }
             ClientEvent::AudioCommit {} => {
                 let sound = self.audio_input()?.take()?;
-                self.commit(sound, false)
+                self.commit(sound.into(), false)
             }
             ClientEvent::AudioClear {} => {
                 self.audio_input()?.clear();
@@ -252,7 +252,7 @@ impl RealtimeClient {
             ClientEvent::ItemCreate { item, .. } if sound_in(&item).is_some() => {
                 let sound = whole("item.content", sound_in(&item).unwrap_or_default())?;
                 let id = item.id.unwrap_or_else(|| new_id("item"));
-                self.listen_to(id, sound, false)
+                self.listen_to(id, sound.into(), false)
             }
             ClientEvent::SessionUpdate { session } => {
                 let voice = session.audio.output.voice.as_ref().and_then(voices::known);
@@ -330,7 +330,7 @@ impl RealtimeClient {
     }
 
     /// Commits the recorded audio as a message.
-    fn commit(&mut self, sound: Vec<f32>, wants_answer: bool) -> HandlerResult<Vec<EventBody>> {
+    fn commit(&mut self, sound: Recording, wants_answer: bool) -> HandlerResult<Vec<EventBody>> {
         let previous_item_id = self.talk.last_id();
         let item_id = std::mem::replace(&mut self.next_item, new_id("item"));
         let listened = self.listen_to(item_id.clone(), sound, wants_answer)?;
@@ -345,7 +345,7 @@ impl RealtimeClient {
     fn listen_to(
         &mut self,
         item_id: String,
-        sound: Vec<f32>,
+        sound: Recording,
         wants_answer: bool,
     ) -> HandlerResult<Vec<EventBody>> {
         if self.understanding.len() >= UTTERANCES_MAX {
@@ -355,13 +355,13 @@ impl RealtimeClient {
             return Err(OpenAiRefusal::new(Code::TooManyRequests, detail));
         }
         let mut held = BodyPermit::default();
-        hold(&mut held, sound.len(), &self.state.budgets.sound)?;
+        hold(&mut held, sound.samples.len(), &self.state.budgets.sound)?;
         let events = self.talk.add_sound(item_id.clone())?;
         let state = self.state.clone();
         let trace = self.next_trace;
         let spoken = self.talk.spoken();
         self.understanding.push_back(Box::pin(async move {
-            let listening = state.speech.transcribe(sound.into(), spoken, Priority::Live);
+            let listening = state.speech.transcribe(sound, spoken, Priority::Live);
             let transcript = traced(&state, "transcribe", trace, listening).await;
             drop(held);
             TranscribedSpeech { item_id, transcript }

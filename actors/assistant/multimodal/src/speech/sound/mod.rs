@@ -12,6 +12,7 @@ pub mod mp3;
 pub mod opus;
 pub mod pcm;
 pub mod resample;
+pub(crate) mod samples;
 
 use std::f32::consts::TAU;
 

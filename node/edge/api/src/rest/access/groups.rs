@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use axum::{Json, extract::State};
+use axum::{Extension, Json, extract::State};
 use http::StatusCode;
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_identity::access::AccessError;
@@ -17,8 +17,9 @@ use troupe_runtime::blocking;
 use troupe_setup::references::ReferenceTarget;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use super::{access_changes, granting, limits_with, page};
+use super::{access_changes, granting, limits_with, membership_cautions, page};
 use crate::state::ApiState;
+use crate::status::findings::ChangeWarnings;
 
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
@@ -100,7 +101,7 @@ async fn put_group(
     State(state): State<ApiState>,
     caller: Caller,
     ApiJson(new): ApiJson<NewGroup>,
-) -> ApiResult<Json<Group>> {
+) -> ApiResult<(Extension<ChangeWarnings>, Json<Group>)> {
     let mut subject = new.name.clone();
     if let Some(owns) = &new.owns {
         for name in owns {
@@ -133,13 +134,24 @@ async fn put_group(
     } else {
         state.auditing(&caller, "group.put", &subject)
     };
+    let mut provisioned = state.access.users();
+    provisioned.retain(|user| {
+        members.contains(&user.name) && state.access.scim().is_provisioned(user).unwrap_or_default()
+    });
     let put = state.access.put_group(new, &caller.principal).await;
     audited.ended(&put);
     let group = put?;
     if let Some(list) = &list {
         granting::grant_listed(&state, &caller, list, former_list).await?;
     }
-    Ok(Json(group))
+    let mut cautions = Vec::new();
+    let users = state.access.users();
+    for before in &provisioned {
+        if let Some(after) = users.iter().find(|user| user.id == before.id) {
+            cautions.extend(membership_cautions(&state, before, after));
+        }
+    }
+    Ok((Extension(ChangeWarnings(cautions)), Json(group)))
 }
 
 /// Removes a group, but not the users in the group. The request fails if an access rule or limit names the group.

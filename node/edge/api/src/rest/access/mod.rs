@@ -169,17 +169,24 @@ async fn change_user(
         cautions.extend(key_descendants::of_leaver(&state, &caller, user.id).await);
     }
     if let Some(before) = before {
-        for group in state.access.scim().provisioned_groups().unwrap_or_default() {
-            if before.groups.contains(&group) != user.groups.contains(&group) {
-                cautions.push(format!(
-                    "the identity provider manages whether `{name}` is in the group `{group}`, and can undo this \
-                     change; change the membership there"
-                ));
-            }
-        }
+        cautions.extend(membership_cautions(&state, &before, &user));
     }
     let user = with_groups(&state.access.policy().load(), user);
     Ok((Extension(ChangeWarnings(cautions)), Json(user)))
+}
+
+/// Warns of each group that the identity provider manages, and that a provisioned user has joined or left.
+fn membership_cautions(state: &ApiState, before: &User, after: &User) -> Vec<String> {
+    let mut groups = Vec::from_iter(state.access.scim().provisioned_groups().unwrap_or_default());
+    groups.retain(|group| before.groups.contains(group) != after.groups.contains(group));
+    let caution = |group| {
+        format!(
+            "the identity provider manages whether `{}` is in the group `{group}`, and can undo this change; change the \
+             membership there",
+            after.name
+        )
+    };
+    groups.into_iter().map(caution).collect()
 }
 
 /// The user with this name, if SCIM manages the user.

@@ -67,7 +67,7 @@ impl ClusterPeers {
         let offers = Arc::new(SharedStatus::default());
         offers.serve(&cluster, RPC);
         Self {
-            client: PeerClient::new(cluster.clone()),
+            client: PeerClient::for_repeatable_requests(cluster.clone()),
             cluster,
             offers,
         }
