@@ -36,7 +36,7 @@ endif
 
 .PHONY: help run setup build dist test test-rust test-models test-browser test-planner test-clients test-packages test-upgrade faults fuzz
 .PHONY: check check-platforms test-image test-long test-day test-catalog test-kubernetes
-.PHONY: web web-check bench bench-requests bench-index bench-catalog bench-setup bench-cluster bench-replicas bench-homes bench-people bench-local-models bench-model bench-newcomer bench-company bench-documents bench-tables bench-browser lint lint-fuzz deny fmt clean-cache
+.PHONY: web web-check bench bench-requests bench-index bench-catalog bench-setup bench-cluster bench-replicas bench-homes bench-people bench-local-models bench-chats bench-model bench-newcomer bench-company bench-documents bench-tables bench-browser lint lint-fuzz deny fmt clean-cache
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -195,6 +195,11 @@ bench-people: ## what 5,000 sleeping people cost idle nodes, and how long one wa
 bench-local-models: ## what the models of another node add to a spoken answer, and how soon a long document can be searched; needs setup once
 	$(CARGO) build --workspace --bins --test assistant
 	TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory $(CARGO) test --workspace --test assistant -- --ignored --nocapture --test-threads=1 local_models::costs::
+
+bench-chats: ## what a turn with 40 kB of results costs each of one and of five nodes, beside the last release; builds that release once
+	[ -x "$(RELEASED)" ] || tests/released $(RELEASED_COMMIT) "$(RELEASED)"
+	$(CARGO) build --workspace --bins --test assistant
+	TROUPE_RELEASED="$(RELEASED)" TROUPE_BIN="$(DEBUG_BIN)" $(CARGO) test --workspace --test assistant -- --ignored --nocapture content_costs::
 
 bench-model: ## how many of twenty questions a small real model answers from 90 tools, bare and beside the last release; builds that release once
 	tests/setup npm pypi models granite

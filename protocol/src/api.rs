@@ -456,6 +456,9 @@ pub struct Restored {
     /// Number of documents that cannot be read, because the backup does not contain their files.
     #[serde(default)]
     pub documents_without_files: u64,
+    /// Number of results and transcripts of chats that neither the backup nor a reachable node has.
+    #[serde(default)]
+    pub chat_files_missing: u64,
     /// Servers whose private home folders were replaced by those of the backup.
     #[serde(default)]
     pub homes: Vec<String>,

@@ -20,7 +20,7 @@ pub mod status;
 pub mod unit;
 pub mod varint;
 
-pub use address::{Address, EntityKind};
+pub use address::{Address, EntityKind, rendezvous_weight};
 pub use format::ClusterFormat;
 pub use member::{
     Epoch, Generation, Member, MemberState, Membership, NodeName, PinnedProcesses, Role, is_local_only,

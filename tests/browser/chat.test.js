@@ -119,7 +119,7 @@ test("a double click on an example asks once", async () => {
   const page = await loggedIn(browser, node);
   const conversations = async () => (await node.get("/api/v1/conversations?limit=500")).items.length;
   const before = await conversations();
-  await page.getByRole("button", { name: "What can you do?" }).dblclick();
+  await page.getByRole("button", { name: "What can you do?", exact: true }).dblclick();
   await page.getByRole("button", { name: "Copy answer" }).waitFor();
   assert.equal(await conversations(), before + 1);
   assertNoComplaints(page, "an example");

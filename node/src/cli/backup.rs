@@ -218,6 +218,10 @@ fn describe_contents(contents: &ContentCounts) -> String {
         let documents = counted(contents.documents_without_files, "document");
         let _ = write!(text, "; the files of {documents} are not in this backup");
     }
+    if contents.chat_files_missing > 0 {
+        let files = counted(contents.chat_files_missing, "file");
+        let _ = write!(text, "; it lacks {files} of chats, which no reachable node had");
+    }
     if contents.homes > 0 {
         let _ = write!(
             text,

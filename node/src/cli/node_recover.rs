@@ -6,9 +6,10 @@ use serde_json::json;
 use troupe_client::Target;
 use troupe_client::cluster::node::RecoverArgs;
 use troupe_client::error::CliError;
-use troupe_client::output::Output;
+use troupe_client::output::{Output, counted};
 use troupe_cluster::identity::NodeRecord;
 use troupe_cluster::log::Recovery;
+use troupe_conversation::storage::incomplete_conversations;
 use troupe_identity::access::removal_of_node_keys;
 use troupe_machine::data_dir_default;
 use troupe_policy::audit::{self, NewAuditEvent};
@@ -34,6 +35,15 @@ pub async fn run(target: &Target, args: RecoverArgs, output: Output) -> Result<E
             record.name
         )));
     }
+    let incomplete_chats = incomplete_conversations(&store).map_err(|error| failed(&error))?;
+    if incomplete_chats > 0 {
+        output.note(&format!(
+            "warning: this node lacks results or transcripts of {}, which can then be read in part, and not continued. If the \
+             disk of another node is left, first copy the contents of its folder `blobs` into {}",
+            counted(incomplete_chats, "chat"),
+            data.join("blobs").display()
+        ));
+    }
     if !args.forget_other_nodes {
         return Err(CliError::Usage(format!(
             "if a majority of the nodes can still start, start these nodes instead.\n\
@@ -52,7 +62,7 @@ pub async fn run(target: &Target, args: RecoverArgs, output: Output) -> Result<E
             "warning: the audit log does not contain this recovery ({error})"
         ));
     }
-    let answer = json!({ "node": record.name, "removed": lost });
+    let answer = json!({ "node": record.name, "removed": lost, "incomplete_chats": incomplete_chats });
     output.show(answer, |_: serde_json::Value| {
         format!(
             "{} is now the only member of its cluster; removed: {}\nStart the node with `troupe up`. Other nodes can \

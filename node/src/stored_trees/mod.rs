@@ -34,6 +34,7 @@ pub fn open(store: &Store) -> Result<(), StoreError> {
     let unused = LifeCycle::new(Restore::Keep, PersonalData::None, Audit::None);
     store.replicated::<bool>("conversation_defaults", 1, unused);
     access::open_trees(store)?;
+    troupe_blobs::BlobReference::tree(store);
     troupe_certificates::open_trees(store);
     approvals::open_trees(store);
     audit::open_trees(store)?;

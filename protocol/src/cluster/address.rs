@@ -128,16 +128,18 @@ impl Address {
         members
             .iter()
             .copied()
-            .max_by_key(|id| (weight(address, *id), *id))
+            .max_by_key(|id| (rendezvous_weight(address, *id), *id))
     }
 
     /// The number of members that are up and precede this node in the order of responsibility for this address: 0 for
     /// the owner. The order is the same on all nodes.
     pub fn turn_of(&self, node: NodeId, membership: &Membership) -> usize {
         let address = self.hash();
-        let own = (weight(address, node), node);
+        let own = (rendezvous_weight(address, node), node);
         let others = membership.eligible().map(|member| member.id);
-        others.filter(|id| (weight(address, *id), *id) > own).count()
+        others
+            .filter(|id| (rendezvous_weight(address, *id), *id) > own)
+            .count()
     }
 
     /// FNV-1a over the address as text.
@@ -148,7 +150,7 @@ impl Address {
 
 /// FNV-1a over address and node, followed by a finalizer (`splitmix64`). Without the finalizer, similar keys would
 /// accumulate on one node. All nodes of a cluster must compute the same weights.
-fn weight(address: u64, node: NodeId) -> u64 {
+pub fn rendezvous_weight(address: u64, node: NodeId) -> u64 {
     let hash = continue_fnv(address, node.as_ulid().0.to_be_bytes().into_iter());
     let hash = (hash ^ (hash >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     let hash = (hash ^ (hash >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);

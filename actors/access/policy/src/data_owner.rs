@@ -5,7 +5,8 @@ use std::future::ready;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, join_all};
+use troupe_blobs::BlobService;
 pub use troupe_cluster::ServiceError;
 use troupe_protocol::access::ErasedUser;
 use troupe_protocol::error::{Code, Coded};
@@ -56,6 +57,11 @@ pub trait DataOwner: Send + Sync {
     fn take_over<'a>(&'a self, _leaving: NodeId, _staying: &'a BTreeSet<NodeId>) -> MaintenanceStep<'a> {
         Box::pin(ready(Ok(())))
     }
+
+    /// Makes the copies again that a node had which was removed while it was down.
+    fn replace_copies<'a>(&'a self, _staying: &'a BTreeSet<NodeId>) -> MaintenanceStep<'a> {
+        Box::pin(ready(Ok(())))
+    }
 }
 
 /// Deleted data that is still on the disk.
@@ -76,6 +82,21 @@ pub struct LocalErasure {
 
 pub fn failed(error: impl Coded) -> ServiceError {
     ServiceError::from(&error)
+}
+
+impl DataOwner for BlobService {
+    fn take_over<'a>(&'a self, leaving: NodeId, staying: &'a BTreeSet<NodeId>) -> MaintenanceStep<'a> {
+        Box::pin(self.replicas().take_over(leaving, staying))
+    }
+
+    fn replace_copies<'a>(&'a self, staying: &'a BTreeSet<NodeId>) -> MaintenanceStep<'a> {
+        Box::pin(async move {
+            let asked = staying
+                .iter()
+                .map(|node| self.replicas().take_over(*node, staying));
+            join_all(asked).await.into_iter().collect()
+        })
+    }
 }
 
 impl DataOwner for ResultsHandle {

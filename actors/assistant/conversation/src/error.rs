@@ -7,6 +7,7 @@ use troupe_runtime::{AskError, StartChildError};
 use troupe_store::{StoreError, WriteError};
 
 use super::state::TURNS_MAX;
+use crate::storage::ContentUnavailable;
 use troupe_providers::models::NotConnected;
 
 /// Most conversation actors of this node, over all users.
@@ -89,6 +90,8 @@ pub enum ConversationError {
     TooManyAtWork,
     #[error(transparent)]
     Store(#[from] StoreError),
+    #[error(transparent)]
+    Content(#[from] ContentUnavailable),
     /// It could not be stored.
     #[error(transparent)]
     Write(#[from] WriteError),
@@ -135,6 +138,7 @@ impl Coded for ConversationError {
             Self::TooManySaved { .. } => Code::TooManyConversations,
             Self::TooManyAtWork => Code::TooManyRequests,
             Self::Store(error) => error.code(),
+            Self::Content(error) => error.code(),
             Self::Write(error) => error.code(),
             Self::Start(_) => Code::Internal,
             Self::Ask(error) => error.code(),

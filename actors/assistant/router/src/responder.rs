@@ -200,7 +200,7 @@ pub enum Response {
     Look,
     /// The message approves the calls that wait, denies them, or says something else.
     Judged(Option<bool>),
-    /// The person has reached a limit on tokens or cost.
+    /// The model may not be asked, as at a limit on tokens or cost. The turn ends.
     Limited { said: String, problem: Problem },
     /// The model could not be asked. The note says why.
     Failed { said: String, note: String },

@@ -5,6 +5,7 @@ use std::io::{Read, Seek};
 
 use sha2::{Digest, Sha256};
 
+use troupe_blobs::BlobReference;
 use troupe_cluster::log::OWN_TREES;
 use troupe_placement::SavedHome;
 use troupe_policy::audit::{ChainHead, HEAD_TREE};
@@ -13,6 +14,7 @@ use troupe_secrets::vault;
 use troupe_store::BlobId;
 use troupe_store::replicated::{RecordChange, records_of_chunk};
 
+use crate::chat_files::ReferencedFiles;
 use crate::error::BackupError;
 use crate::file::{BackupPart, BackupReader, ContentCounts, FileHeader};
 use crate::server_files::FilePlaces;
@@ -25,6 +27,7 @@ pub(super) struct RecordCounts {
     pub(super) vault: Option<vault::backup::SealedVault>,
     /// The files that each document needs.
     documents: Vec<Vec<BlobId>>,
+    pub(super) chat_files: ReferencedFiles,
     pub(super) homes: Vec<SavedHome>,
     servers: Vec<(String, FilePlaces)>,
     pub(super) audit_head: Option<ChainHead>,
@@ -44,6 +47,9 @@ impl RecordCounts {
             Ok(Some(vault::backup::BackedUp::Secret(name))) => self.secrets.push(name),
             Ok(Some(vault::backup::BackedUp::Key(vault))) => self.vault = Some(vault),
             Ok(None) | Err(_) => {}
+        }
+        if let Some(BlobReference { id, bytes }) = BlobReference::of_record(change) {
+            self.chat_files.insert(id, (change.key.clone(), bytes));
         }
         self.servers.extend(FilePlaces::of_record(change));
         if let Ok(Some(document)) = troupe_documents::backup::BackedUp::of(change) {
@@ -89,6 +95,7 @@ impl RecordCounts {
                 .len() as u64,
             homes_incomplete: self.incomplete_homes(&has_file).len() as u64,
             servers_with_outside_files: self.servers_with(FilePlaces::Outside).count() as u64,
+            chat_files_missing: self.chat_files.keys().filter(|id| !has_file(id)).count() as u64,
             records: self.records,
             secrets: self.secrets.len() as u64,
             documents: self.documents.len() as u64,
@@ -121,11 +128,12 @@ impl VerifiedBackup {
         self.counts.servers_with(FilePlaces::Outside).collect()
     }
 
-    /// Whether the backup and its passphrase bring back all secrets, and all files of documents and servers.
+    /// Whether the backup and its passphrase bring back all secrets, and all files of chats, documents and servers.
     pub fn is_complete(&self) -> bool {
         let contents = &self.contents;
         (contents.secrets == 0 || self.header.vault_key.is_some())
             && contents.documents_without_files == 0
+            && contents.chat_files_missing == 0
             && contents.homes_incomplete == 0
             && contents.servers_with_outside_files == 0
     }
@@ -160,6 +168,7 @@ pub(super) fn examine_with(
             BackupPart::Home(home) => counts.homes.push(*home),
             BackupPart::File(id) => files.begin(Some(id)),
             BackupPart::Data(bytes) => files.take(&bytes),
+            BackupPart::Deleted(id) => drop(counts.chat_files.remove(&id)),
         }
     }
     files.begin(None);

@@ -3,6 +3,7 @@
 use std::io;
 
 use tokio::task::JoinError;
+use troupe_blobs::BlobError;
 use troupe_cluster::ServiceError;
 use troupe_cluster::log::{ImageError, LogError};
 use troupe_documents::DocumentError;
@@ -91,6 +92,12 @@ pub enum BackupError {
     /// The files of documents.
     #[error(transparent)]
     Documents(#[from] DocumentError),
+    #[error("cannot read a file of a chat ({0}); repeat the backup")]
+    ChatFile(BlobError),
+    #[error(
+        "the backup is restored, but not safe from the loss of this node ({0}); run `troupe restore` again"
+    )]
+    NotSpread(BlobError),
     /// The files of servers.
     #[error(transparent)]
     Homes(#[from] PlacementError),
@@ -137,6 +144,7 @@ impl Coded for BackupError {
             Self::Vault(error) => error.code(),
             Self::Access(error) => error.code(),
             Self::Documents(error) => error.code(),
+            Self::ChatFile(error) | Self::NotSpread(error) => error.code(),
             Self::Homes(error) => error.code(),
             Self::Unaudited(error) => error.code(),
         }

@@ -5,6 +5,7 @@
 //! 'h' | JSON         which node has the files of a server, and which file of the backup is the archive of its home
 //! 'f' | blob id      a file begins: the SHA-256 of its content in hexadecimal digits
 //! 'd' | bytes        the next bytes of that file
+//! 'x' | blob id      the chat that needed this file was deleted while the backup was written
 //! ```
 //! Records come first. Backups of release 0.1 have format 1: records only, without the byte.
 
@@ -22,6 +23,7 @@ const RECORDS: u8 = b'r';
 const HOME: u8 = b'h';
 const FILE: u8 = b'f';
 const DATA: u8 = b'd';
+const DELETED: u8 = b'x';
 /// How much of a file one chunk holds.
 const DATA_BYTES: usize = 192 * 1024;
 
@@ -86,6 +88,10 @@ impl<W: Write> BackupWriter<W> {
         }
     }
 
+    pub(super) fn deleted(&mut self, id: &BlobId) -> Result<(), BackupError> {
+        self.put(DELETED, id.as_str().as_bytes())
+    }
+
     pub(super) fn finish(self) -> Result<(), BackupError> {
         self.image.finish()?.flush()?;
         Ok(())
@@ -107,6 +113,7 @@ pub(super) enum BackupPart {
     File(BlobId),
     /// The next bytes of the file.
     Data(Vec<u8>),
+    Deleted(BlobId),
 }
 
 /// Reads a backup of any format.
@@ -145,6 +152,10 @@ impl<R: Read> BackupReader<R> {
                 let home = serde_json::from_slice(&chunk);
                 BackupPart::Home(home.map_err(|error| BackupError::Invalid(error.to_string()))?)
             }
+            DELETED => {
+                let id = String::from_utf8_lossy(&chunk).parse();
+                BackupPart::Deleted(id.map_err(BackupError::Invalid)?)
+            }
             FILE => {
                 let id = String::from_utf8_lossy(&chunk).parse();
                 BackupPart::File(id.map_err(BackupError::Invalid)?)
@@ -170,7 +181,7 @@ pub struct ContentCounts {
     pub documents_without_files: u64,
     /// Files of documents: the originals, their texts and their indexes.
     pub files: u64,
-    /// The size of those files.
+    /// The size of all files.
     pub file_bytes: u64,
     /// Private home folders of servers.
     #[serde(default)]
@@ -181,4 +192,7 @@ pub struct ContentCounts {
     /// Servers that can keep files outside a private home folder.
     #[serde(default)]
     pub servers_with_outside_files: u64,
+    /// Results and transcripts of chats that are not in the backup.
+    #[serde(default)]
+    pub chat_files_missing: u64,
 }

@@ -1,13 +1,13 @@
-//! Backups: the records of a cluster, the files of its documents and servers, and what opens its secrets, in one file.
+//! Backups: the records of a cluster, the files of its chats, documents and servers, and what opens its secrets, in one file.
 //!
 //! A backup holds the records as they were at one position of the log, while the cluster goes on. A restore first reads and
 //! checks the whole file, then copies the files of documents to a majority of the nodes, and only then writes records: so what a
-//! record refers to is there before the record.
+//! record refers to is there before the record. The files of chats are on the restoring node by then, and are spread afterwards.
 //!
 //! # Layout
 //! - here: [`Backups`], with which the rest of the node makes and restores them
 //! - `file`: the format; `contents`: reading all of a backup, and saying what is in it; needs no node
-//! - `server_files`: which servers can have files that it lacks
+//! - `chat_files`: the contents of chats, which are read from their nodes; `server_files`: which servers can have files that it lacks
 //! - `encryption`: what surrounds a backup; only those of earlier releases, and of a schedule without a passphrase, are in clear text
 //! - `write`, `restore`: the two directions; `schedule`: regular backups in a folder
 //! - `withdrawals`: what a restore must not undo; `rewriting`: the records that it writes
@@ -17,6 +17,7 @@
 //! The log's part, how records are replaced while the cluster runs, is in [`troupe_cluster::log`].
 
 pub mod actor;
+mod chat_files;
 mod contents;
 mod encryption;
 mod error;

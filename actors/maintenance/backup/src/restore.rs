@@ -63,6 +63,8 @@ pub struct RestoreSummary {
     pub documents: u64,
     /// Documents that cannot be read, because no node has their files.
     pub documents_without_files: u64,
+    /// Results and transcripts of chats that no reachable node has.
+    pub chat_files_missing: u64,
     /// Servers whose homes were replaced.
     pub homes: Vec<String>,
     /// Servers whose homes are missing from the backup, or older than it.
@@ -151,6 +153,9 @@ impl Backups {
         let placed = self.placement.restored(deadline).await;
         let withdrawals = self.erase_again(filter, made_at, &request.by).await?;
         placed?;
+        let chat_files_missing = self
+            .spread_chat_files(examined.counts.chat_files.keys().collect())
+            .await?;
         // Only now, so that a failure leaves the restored records usable.
         recorded.map_err(BackupError::Unaudited)?;
         let membership = self.log.membership().borrow().clone();
@@ -168,6 +173,7 @@ impl Backups {
             secrets_to_set,
             documents: examined.contents.documents,
             documents_without_files,
+            chat_files_missing,
             homes,
             homes_incomplete,
             servers_with_outside_files,

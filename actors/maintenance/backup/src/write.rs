@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use secrecy::SecretString;
+use troupe_blobs::BlobPins;
 use troupe_cluster::log::{BackupHeader, ImageReader};
 use troupe_placement::SavedHomes;
 use troupe_runtime::Deadline;
@@ -18,6 +19,7 @@ use troupe_store::replicated::records_of_chunk;
 use troupe_store::{BlobId, files};
 
 use crate::Backups;
+use crate::chat_files::ChatFiles;
 use crate::contents::RecordCounts;
 use crate::encryption::encrypt;
 use crate::error::BackupError;
@@ -42,6 +44,9 @@ pub struct PreparedBackup {
     header: FileHeader,
     records: File,
     files: Vec<(BlobId, PathBuf)>,
+    chat_files: ChatFiles,
+    /// Keeps the files of chats that are deleted meanwhile, as far as this node has them.
+    _pins: BlobPins,
     homes: SavedHomes,
     encryption: Option<BackupEncryption>,
 }
@@ -72,6 +77,8 @@ impl Backups {
         let now = clock::now();
         let origin = self.log.backup(copy, self.authority.clone(), now).await?;
         let (records, mut counts) = try_blocking(move || count(records)).await?;
+        let pins = self.blobs.pin(&Vec::from_iter(counts.chat_files.keys().cloned()));
+        let chat_files = self.chat_files(counts.chat_files.clone()).await;
         let vault = self.vault.clone();
         let encryption = try_blocking(move || {
             let encryption = passphrase.map(|passphrase| vault.backup_encryption(&passphrase));
@@ -91,9 +98,11 @@ impl Backups {
         files.dedup_by(|(one, _), (other, _)| one == other);
         Ok(PreparedBackup {
             homes,
-            header: header(origin, &counts, &files, vault_key),
+            header: header(origin, &counts, &files, &chat_files, vault_key),
             records,
             files,
+            chat_files,
+            _pins: pins,
             encryption,
         })
     }
@@ -120,11 +129,19 @@ fn header(
     origin: BackupHeader,
     counts: &RecordCounts,
     files: &[(BlobId, PathBuf)],
+    chat_files: &ChatFiles,
     vault_key: Option<troupe_secrets::vault::WrappedKey>,
 ) -> FileHeader {
-    let ids: HashSet<&BlobId> = files.iter().map(|(id, _)| id).collect();
+    let ids: HashSet<&BlobId> = files
+        .iter()
+        .map(|(id, _)| id)
+        .chain(chat_files.files.keys())
+        .collect();
     let sizes = files.iter().filter_map(|(_, path)| path.metadata().ok());
-    let bytes = sizes.map(|file| file.len()).sum();
+    let bytes = sizes
+        .map(|file| file.len())
+        .chain(chat_files.files.values().map(|(_, bytes)| *bytes))
+        .sum();
     FileHeader {
         origin,
         contents: Some(counts.contents(|id| ids.contains(id), bytes)),
@@ -186,6 +203,7 @@ impl PreparedBackup {
                 }
             }
         }
+        self.chat_files.write(&mut writer)?;
         writer.finish()
     }
 }

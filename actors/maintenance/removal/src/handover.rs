@@ -1,4 +1,5 @@
-//! Copying the history of a drained node to two nodes that stay: its audit log, call records and stored results.
+//! Copying the history of a drained node to two nodes that stay: its audit log, call records and stored results. The same
+//! step has it hand over the files of chats.
 //!
 //! Several nodes may leave at once. A copy counts only if its node is still not draining when the copy is complete: a node that is
 //! drained later hands over that copy with its own history.
@@ -57,12 +58,34 @@ impl Removals {
             Err(_) => format!("timeout after {} s", COPY_TIMEOUT.as_secs()),
         };
         let detail = format!(
-            "node {name} is drained, but its audit log, call records and kept results were not copied to other nodes \
+            "node {name} is drained, but its audit log, call records, kept results and files of chats were not copied to other nodes \
          ({reason}). Repeat the command, or export the data with `troupe audit --limit 500 --json` and \
          `troupe call export`. To remove the node without a copy, stop it first",
             name = leaving.name
         );
         Err(ServiceError::new(Code::NodeUnreachable, detail))
+    }
+
+    /// Follows the removal of a member that was down, so that the next removal takes no last copy.
+    ///
+    /// # Errors
+    /// `NodeUnreachable` when copies are still missing.
+    #[boxed_future]
+    pub async fn replace_copies(&self, removed: &Member) -> Result<(), ServiceError> {
+        let copying = async {
+            let staying = self.cluster.staying().await.map_err(failed)?;
+            for owner in self.owners.iter() {
+                owner.replace_copies(&staying).await?;
+            }
+            Ok(())
+        };
+        copying.await.map_err(|error: ServiceError| {
+            let detail = format!(
+                "node {} is removed, but not all of its files have a new copy yet ({}). Troupe keeps trying",
+                removed.name, error.detail
+            );
+            ServiceError::new(Code::NodeUnreachable, detail)
+        })
     }
 
     async fn copy_to_replicas(

@@ -17,6 +17,12 @@ pub enum BlobError {
     /// None of the nodes that were asked has returned the blob intact.
     #[error("no reachable node has the file with the SHA-256 {id}. Start the other nodes, then retry")]
     Missing { id: BlobId },
+    #[error(
+        "{copies} of the {required} required nodes have stored the file. Start the other nodes, or free disk space"
+    )]
+    TooFewCopies { copies: usize, required: usize },
+    #[error("{files} files of chats are on too few nodes. Start the other nodes, or free disk space")]
+    NotReplicated { files: usize },
     /// Such a record may need any blob.
     #[error(
         "no file is removed while a record of tree `{tree}` cannot be read. Upgrade this node, or export and remove \
@@ -39,7 +45,9 @@ impl Coded for BlobError {
     fn code(&self) -> Code {
         match self {
             Self::NoSpace { .. } | Self::OwnersAbsent | Self::Io(_) => Code::StoreUnavailable,
-            Self::Missing { .. } => Code::NodeUnreachable,
+            Self::Missing { .. } | Self::TooFewCopies { .. } | Self::NotReplicated { .. } => {
+                Code::NodeUnreachable
+            }
             Self::UnreadableRecord { .. } => Code::StoreCorrupt,
             Self::Behind(error) => error.code(),
             Self::Store(error) => error.code(),

@@ -1,9 +1,10 @@
 //! The blobs of a node: files that are named by their SHA-256, such as documents, results, catalogues and the chunks of homes.
 //!
-//! A feature says which blobs it needs ([`BlobOwner`]) and decides on which nodes they are. This service writes them, transfers them,
-//! and removes those that nobody needs. It keeps a blob in three cases:
+//! A feature either has the service place a blob, and names it in a [`BlobReference`]; or it says which blobs it needs ([`BlobOwner`]),
+//! and decides on which nodes they are. This service writes them, transfers them, and removes those that are not needed. It keeps a
+//! blob in three cases:
 //!
-//! - an owner needs it;
+//! - a reference names it, or an owner needs it;
 //! - it is pinned ([`BlobPins`]), by work on this node that uses it or is about to record it;
 //! - it is expected: it was stored for a replicated record that has not arrived yet, at most [`EXPECTED_TIMEOUT`] ago.
 //!
@@ -11,15 +12,17 @@
 //! - here: [`BlobService`], which reads and writes single blobs; `error`
 //! - `batch`: many blobs with little waiting for the disk; `unfinished`: files before they have their name; `space`: the disk's reserve
 //! - `transfer`: fetching from other nodes; `peers`: what other nodes ask of this one
+//! - `replicas`: on which nodes the blobs of references are, and the repair of their copies
 //! - `pins`: what protects blobs without a record; `sweep`: the garbage collection; `recorded`: the blobs that records name
 //!
-//! State: the files are local. Pins and expectations are cached.
+//! State: references are replicated, and the files are local. Pins and expectations are cached.
 
 mod batch;
 mod error;
 mod peers;
 mod pins;
 mod recorded;
+mod replicas;
 mod space;
 mod sweep;
 #[cfg(any(test, feature = "testkit"))]
@@ -47,9 +50,11 @@ pub use error::BlobError;
 pub use peers::{BlobOffer, ServedBlob};
 pub use pins::{BlobPins, EXPECTED_TIMEOUT};
 pub use recorded::RecordedBlobs;
+pub use replicas::{BlobReference, BlobReplicas};
 pub use transfer::{BlobStream, BlobTransport};
 
 use pins::BlobUsage;
+use replicas::ReplicaState;
 use unfinished::UnfinishedFile;
 
 use crate::space::DiskReserve;
@@ -72,6 +77,7 @@ struct BlobContext {
     cluster: ClusterHandle,
     transport: Arc<dyn BlobTransport>,
     usage: Arc<BlobUsage>,
+    replicas: ReplicaState,
     owners: Mutex<Vec<Weak<dyn BlobOwner>>>,
     /// Set by the actor, which starts after all owners.
     has_all_owners: AtomicBool,
@@ -91,6 +97,7 @@ impl BlobService {
             cluster,
             transport,
             usage: Arc::default(),
+            replicas: ReplicaState::new(store),
             owners: Mutex::default(),
             has_all_owners: AtomicBool::new(false),
             offered: Mutex::default(),
@@ -98,6 +105,7 @@ impl BlobService {
             sweeping: Mutex::default(),
         }));
         service.answer_peers();
+        service.replicas().answer_peers();
         service
     }
 
@@ -255,6 +263,10 @@ impl BlobService {
 
     pub fn batch(&self) -> BlobBatch {
         BlobBatch::new(self.clone())
+    }
+
+    pub fn replicas(&self) -> BlobReplicas<'_> {
+        BlobReplicas { service: self }
     }
 
     pub fn reserve(&self) -> DiskReserve<'_> {

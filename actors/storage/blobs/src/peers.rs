@@ -115,7 +115,7 @@ impl BlobService {
         });
     }
 
-    async fn copy_from_peer(&self, id: &BlobId, context: &EntityContext) -> Result<(), BlobError> {
+    pub(crate) async fn copy_from_peer(&self, id: &BlobId, context: &EntityContext) -> Result<(), BlobError> {
         let _pinned = self.pin(std::slice::from_ref(id));
         self.fetch(id, &[context.from], context.deadline).await?;
         self.0.usage.lock().expect(id);

@@ -69,14 +69,16 @@ impl BlobService {
 
     fn remove_unneeded(&self) -> Result<HashSet<BlobId>, BlobError> {
         let mut unneeded = self.files().list()?;
+        if !unneeded.is_empty() {
+            self.spare_needed(&mut unneeded, &self.replicas().needed()?);
+        }
         let owners = self.0.owners.lock().clone();
         for owner in owners {
             if unneeded.is_empty() {
                 break;
             }
             let needed = owner.upgrade().ok_or(BlobError::OwnersAbsent)?.needed()?;
-            unneeded.retain(|id| !needed.contains(id));
-            self.0.usage.lock().expected.retain(|id, _| !needed.contains(id));
+            self.spare_needed(&mut unneeded, &needed);
         }
         let mut spared = HashSet::new();
         let mut failure = None;
@@ -93,6 +95,11 @@ impl BlobService {
         failure.map_or(Ok(spared), |error| Err(error.into()))
     }
 
+    fn spare_needed(&self, unneeded: &mut HashSet<BlobId>, needed: &HashSet<BlobId>) {
+        unneeded.retain(|id| !needed.contains(id));
+        self.0.usage.lock().expected.retain(|id, _| !needed.contains(id));
+    }
+
     /// Returns whether the blob was removed.
     fn remove_unless_spared(&self, id: &BlobId) -> Result<bool, StoreError> {
         // Freeing a large file is slow. While the file is open, that happens after the lock is released.
@@ -106,7 +113,7 @@ impl BlobService {
         Ok(true)
     }
 
-    /// The actor that sweeps. It must start after all owners have registered.
+    /// The actor that sweeps and repairs. It must start after all owners have registered.
     pub fn child(&self, system: &System, path: ActorPath) -> ChildSpec {
         let service = self.clone();
         ChildSpec::actor(Mailbox::new(system, path, 1), move || {
@@ -158,6 +165,11 @@ impl Actor for BlobSweeper {
         let service = self.0.clone();
         service.0.has_all_owners.store(true, Ordering::Release);
         ctx.spawn_untraced("remove unneeded files", service.keep_sweeping());
+        let service = self.0.clone();
+        ctx.spawn_untraced("repair the copies of files", async move {
+            let replicas = service.replicas();
+            tokio::join!(replicas.follow_references(), replicas.keep_repairing());
+        });
         Ok(())
     }
 
@@ -172,6 +184,7 @@ impl Actor for BlobSweeper {
             "pinned": usage.pinned.len(),
             "expected": usage.expected.len(),
             "damaged": usage.damaged.len(),
+            "last_repair": *service.0.replicas.last_repair.lock(),
         })
     }
 }

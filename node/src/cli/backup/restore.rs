@@ -204,6 +204,13 @@ fn describe(file: &Path, restored: &Restored) -> String {
             counted(restored.documents, "document")
         );
     }
+    if restored.chat_files_missing > 0 {
+        let files = counted(restored.chat_files_missing, "file");
+        let _ = write!(
+            text,
+            "\nthe backup lacks {files} with results of chats, so these chats cannot be continued"
+        );
+    }
     for key in &restored.keys_renamed {
         let _ = write!(
             text,

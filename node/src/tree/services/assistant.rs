@@ -90,6 +90,7 @@ pub(super) fn build(
     let calculator = builtin::calculator();
     let services = ConversationServices {
         store: ground.store.clone(),
+        blobs: ground.blobs.clone(),
         router: router.clone(),
         caller: Arc::new(upstreams.through(CallSource::Chat)),
         screen_reader: Arc::new(glazyr.clone()),

@@ -161,6 +161,7 @@ fn removals(
         Box::new(assistant.glazyr.clone()),
         call_records,
         Box::new(records.guards.stored_results().clone()),
+        Box::new(ground.blobs.clone()),
         Box::new(records.history.clone()),
         Box::new(records.access.clone()),
         // Last, because the others add entries.

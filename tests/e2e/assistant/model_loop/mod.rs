@@ -1,5 +1,7 @@
 //! The loop that a language model leads, seen from the model's side: a stand-in records each request and replies by script.
 
+mod content_costs;
+mod contents;
 mod failures;
 mod offers;
 mod responses_api;

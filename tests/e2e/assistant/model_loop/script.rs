@@ -44,6 +44,8 @@ struct Shared {
     requests: Mutex<Vec<Value>>,
     /// Each tool with its argument `n`.
     tool_calls: Mutex<Vec<(String, Value)>>,
+    /// What the next calls return.
+    results: Mutex<VecDeque<String>>,
     context_tokens: u32,
     further_tools: usize,
 }
@@ -120,6 +122,10 @@ impl Script {
 
     pub fn then(&self, steps: impl IntoIterator<Item = Step>) {
         self.shared.steps.lock().unwrap().extend(steps);
+    }
+
+    pub fn next_results(&self, texts: impl IntoIterator<Item = String>) {
+        self.shared.results.lock().unwrap().extend(texts);
     }
 
     pub fn requests(&self) -> Vec<Value> {
@@ -328,7 +334,9 @@ async fn serve_tools(State(shared): State<Arc<Shared>>, Json(message): Json<Valu
                 .lock()
                 .unwrap()
                 .push((name.to_owned(), n.clone()));
+            let scripted = shared.results.lock().unwrap().pop_front();
             let block = match name {
+                _ if scripted.is_some() => json!({ "type": "text", "text": scripted }),
                 "list_samples" => json!({ "type": "text", "text": rows(n.as_u64().unwrap()) }),
                 "photograph_sample" => json!({ "type": "image", "mimeType": "image/png", "data": PIXEL }),
                 _ => json!({ "type": "text", "text": format!("{name} {n}: done") }),

@@ -33,6 +33,8 @@ export const PURPOSES: Record<string, string> = {
   log: "Replicates changes to all nodes",
   long_calls: "Runs long calls",
   membership: "Detects failed nodes",
+  model: "Runs one local model",
+  model_offers: "Tells other nodes of the local models",
   outcomes: "Counts the success of tools in chats",
   parking: "Holds calls that wait for input of a client",
   peers: "Serves requests of other nodes",

@@ -17,6 +17,7 @@ use super::toolset::{Toolset, call_target, function_name};
 use super::transcript::{Transcript, TranscriptCall, TranscriptEntry, TranscriptPosition, TranscriptReply};
 use crate::ConversationResult;
 use crate::state::ConversationState;
+use crate::storage::ContentUnavailable;
 use troupe_tools::SERVER_NAME;
 use troupe_tools::builtin::general::{RUN_SCRIPT, is_script};
 
@@ -68,7 +69,7 @@ impl ModelTurn {
         tools: &Toolset,
         briefing: &SystemPromptInput,
         budget: RequestBudget,
-    ) -> Vec<String> {
+    ) -> Result<Vec<String>, ContentUnavailable> {
         let mut notes = Vec::new();
         let position = transcript.position;
         let first = position.map_or(0, |position| {
@@ -99,7 +100,7 @@ impl ModelTurn {
                     turn: turn.id,
                     call: number,
                 };
-                let mut outcome = self.outcome(call, id, tools).await;
+                let mut outcome = self.outcome(call, id, tools).await?;
                 if outcome.is_part && !turn.status.is_final() {
                     notes.push(format!(
                         "only the beginning of a result of {}/{} was kept, because the results were too large to store",
@@ -122,7 +123,7 @@ impl ModelTurn {
         }
         pairing.close(false);
         notes.dedup();
-        notes
+        Ok(notes)
     }
 
     /// The person's message with its attachments. The time is here, because the system text has to stay the same.
@@ -168,9 +169,14 @@ impl ModelTurn {
         ModelInput { text, pictures }
     }
 
-    async fn outcome(&self, call: &ToolCall, id: ResultId, tools: &Toolset) -> UncutOutcome {
+    async fn outcome(
+        &self,
+        call: &ToolCall,
+        id: ResultId,
+        tools: &Toolset,
+    ) -> Result<UncutOutcome, ContentUnavailable> {
         let Some(result) = &call.result else {
-            return UncutOutcome::said(
+            return Ok(UncutOutcome::said(
                 match &call.problem {
                     Some(problem) if problem.code == Code::CallDenied.to_string() => NOT_APPROVED.to_owned(),
                     Some(problem) if call.may_change => format!(
@@ -181,13 +187,9 @@ impl ModelTurn {
                     None => "The call was interrupted. It may have taken effect.".to_owned(),
                 },
                 true,
-            );
+            ));
         };
-        let contents = self.contents.clone();
-        let conversation = self.conversation;
-        let of_step = result.clone();
-        let kept = blocking(move || ConversationResult::load(&contents, conversation, id, of_step)).await;
-        let kept = kept.unwrap_or_else(|_| ConversationResult::Part(ModelInput::of_step(result).text));
+        let kept = ConversationResult::load(&self.contents, self.conversation, id, result.clone()).await?;
         let is_part = matches!(kept, ConversationResult::Part(_));
         let mut shape = None;
         let reading = match kept {
@@ -209,13 +211,13 @@ impl ModelTurn {
             }
         };
         let files = call.files.clone();
-        UncutOutcome {
+        Ok(UncutOutcome {
             reading,
             is_error: call.failed,
             label: Some(ResultLabel { id, shape, files }),
             is_part,
             instructions: None,
-        }
+        })
     }
 }
 

@@ -41,6 +41,7 @@ use troupe_protocol::language_model::ModelUsage;
 use troupe_protocol::routing::Candidate;
 
 use super::state::ModelReply;
+use super::storage::ContentUnavailable;
 use super::storage::contents::ContentStore;
 pub(super) use answer_stream::AnswerStream;
 use budget::RequestBudget;
@@ -155,6 +156,8 @@ enum ModelFailure {
     Empty,
     #[error("returned no answer ({0})")]
     Incomplete(FinishReason),
+    #[error(transparent)]
+    Content(#[from] ContentUnavailable),
     /// The person has reached a limit.
     #[error("may not be asked")]
     Limited(Box<Problem>),
@@ -183,7 +186,10 @@ impl ModelTurn {
     async fn think(&self, ResponderRequest { tools, may_call, .. }: ResponderRequest<'_>) -> Response {
         // The pages of a replaced turn may still be stored.
         let counts = |id| self.turns.iter().any(|turn| turn.id == id && !turn.is_replaced);
-        let stored = Transcript::load(&self.contents, self.conversation, counts);
+        let stored = match Transcript::load(&self.contents, self.conversation, counts).await {
+            Ok(stored) => stored,
+            Err(error) => return self.without_contents(error),
+        };
         let tools = Toolset::of(tools.tools().to_vec());
         let mut briefing = self.briefing(&tools);
         let mut failures = Vec::new();
@@ -220,6 +226,7 @@ impl ModelTurn {
                         context_tokens = Some(tokens_max.min(model.context_tokens().unwrap_or(u32::MAX)));
                         continue;
                     }
+                    Err(ModelFailure::Content(error)) => return self.without_contents(error),
                     Err(failure) => {
                         if self.answer.bytes() > streamed_bytes {
                             let note =
@@ -236,6 +243,14 @@ impl ModelTurn {
             }
         }
         self.failed(failures)
+    }
+
+    /// The turn ends: with a part of the conversation, any answer could be wrong.
+    fn without_contents(&self, error: ContentUnavailable) -> Response {
+        Response::Limited {
+            said: self.answer.said(),
+            problem: Problem::from(&error),
+        }
     }
 
     async fn consent(&self, message: &str) -> Response {
@@ -293,7 +308,7 @@ impl ModelTurn {
         };
         let notes = self
             .catch_up(&mut attempt.transcript, attempt.tools, briefing, attempt.budget)
-            .await;
+            .await?;
         attempt.notes.extend(notes);
         attempt.new_entries = attempt.transcript.entries.len() - known_entries;
         if let Some(note) = of_last_reply {

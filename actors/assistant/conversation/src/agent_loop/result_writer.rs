@@ -15,12 +15,13 @@ use troupe_store::WriteError;
 
 use crate::agent_loop::{ModelInput, ResultId};
 use crate::state::{RESULT_BYTES_KEY, RESULT_BYTES_MAX};
+use crate::storage::ContentUnavailable;
 use crate::storage::contents::stored;
 use crate::storage::contents::{ContentName, ContentStore, PreparedContent};
 use troupe_tools::results::table::TableText;
 use troupe_tools::results::{is_error, value_of};
 
-/// Large results and pictures that one turn keeps, on every node.
+/// Large results and pictures that one turn keeps.
 const KEPT_BYTES_MAX: usize = 32 * 1024 * 1024;
 /// A stored text without its result is cut if it is longer.
 const TEXT_BYTES_MAX: usize = 4 * 1024 * 1024;
@@ -46,15 +47,15 @@ pub enum ConversationResult {
 }
 
 impl ConversationResult {
-    /// `of_step` is the result as its step has it. Blocks.
-    pub(crate) fn load(
+    /// `of_step` is the result as its step has it.
+    pub(crate) async fn load(
         contents: &ContentStore,
         conversation: ConversationId,
         id: ResultId,
         of_step: Value,
-    ) -> Self {
+    ) -> Result<Self, ContentUnavailable> {
         let key = ContentStore::key(conversation, id.turn, ContentName::Result(id.call));
-        Self::of(contents.get(&key), of_step)
+        Ok(Self::of(contents.load(key).await?, of_step))
     }
 
     fn of(stored: Option<StoredResult>, of_step: Value) -> Self {
@@ -154,14 +155,18 @@ fn without_repetition(mut result: Value, value: &Value) -> Value {
 }
 
 /// The call with its whole result, for a script. A script never gets a part of a result.
-pub(crate) fn with_whole_result(
+pub(crate) async fn with_whole_result(
     contents: &ContentStore,
     conversation: ConversationId,
     id: ResultId,
     mut call: ToolCall,
 ) -> ToolCall {
     if let Some(of_step) = call.result.take() {
-        match ConversationResult::load(contents, conversation, id, of_step).whole(&id.to_string()) {
+        let loaded = ConversationResult::load(contents, conversation, id, of_step).await;
+        match loaded
+            .map_err(ResultError::from)
+            .and_then(|kept| kept.whole(&id.to_string()))
+        {
             Ok(result) => call.result = Some(result),
             Err(error) => call.problem = Some(Problem::new(error.code(), error.to_string())),
         }
@@ -181,6 +186,8 @@ pub enum ResultError {
     )]
     NotWhole(String),
     #[error(transparent)]
+    Content(#[from] ContentUnavailable),
+    #[error(transparent)]
     Store(#[from] StoreError),
     #[error(transparent)]
     Write(#[from] WriteError),
@@ -192,6 +199,7 @@ impl Coded for ResultError {
     fn code(&self) -> Code {
         match self {
             Self::NotFound(_) | Self::NotWhole(_) => Code::NotFound,
+            Self::Content(error) => error.code(),
             Self::Store(error) => error.code(),
             Self::Write(error) => error.code(),
             Self::Panic(_) => Code::Internal,

@@ -2,12 +2,14 @@
 //!
 //! It is stored in pages: each has what was added with one reply. A page that restarts has everything, so that reading stops there.
 
+use futures::TryStreamExt;
 use serde::{Deserialize, Serialize};
 use troupe_protocol::id::{ConversationId, TurnId};
 
 use super::budget::{BYTES_PER_TOKEN, RequestBudget, bytes_of, truncate};
 use super::reading::ModelInput;
 use super::toolset::call_target;
+use crate::storage::ContentUnavailable;
 use crate::storage::contents::ContentStore;
 use troupe_providers::{ChatMessage, FunctionCall, NativeReply};
 use troupe_tools::Arguments;
@@ -112,14 +114,18 @@ impl Transcript {
     }
 
     /// The transcript of the turns that count.
-    pub(crate) fn load(contents: &ContentStore, id: ConversationId, counts: impl Fn(TurnId) -> bool) -> Self {
+    pub(crate) async fn load(
+        contents: &ContentStore,
+        id: ConversationId,
+        counts: impl Fn(TurnId) -> bool,
+    ) -> Result<Self, ContentUnavailable> {
         let mut pages = Vec::new();
         let mut restarts = true;
-        let keys = contents.pages(id).into_iter().rev();
-        for (_, key) in keys.filter(|(turn, _)| turn.as_ulid().is_nil() || counts(*turn)) {
-            let Some(page) = contents.get::<TranscriptPage>(&key) else {
-                break;
-            };
+        let mut keys = contents.pages(id);
+        keys.retain(|(turn, _)| turn.as_ulid().is_nil() || counts(*turn));
+        let mut latest_first =
+            contents.load_all::<TranscriptPage>(keys.into_iter().rev().map(|(_, key)| key).collect());
+        while let Some(Some(page)) = latest_first.try_next().await? {
             let is_first = page.restarts;
             pages.push(page);
             if is_first {
@@ -134,7 +140,7 @@ impl Transcript {
             transcript.position = page.position;
         }
         transcript.stored = (!restarts).then(|| (transcript.entries.len(), transcript.tools.clone()));
-        transcript
+        Ok(transcript)
     }
 
     /// A transcript that begins with what was said elsewhere.
@@ -426,7 +432,7 @@ mod tests {
         let id = ConversationId::from_ulid(Ulid(1));
         let turn = |number| TurnId::from_ulid(Ulid(number));
         for number in 1..=3 {
-            let mut transcript = Transcript::load(&contents, id, |_| true);
+            let mut transcript = Transcript::load(&contents, id, |_| true).await.unwrap();
             transcript.entries.extend(chain(1));
             transcript.tools = vec!["f".to_owned()];
             let page = transcript.into_page();
@@ -440,10 +446,18 @@ mod tests {
                 .unwrap();
         }
         assert_eq!(
-            Transcript::load(&contents, id, |id| id <= turn(2)).entries.len(),
+            Transcript::load(&contents, id, |id| id <= turn(2))
+                .await
+                .unwrap()
+                .entries
+                .len(),
             6
         );
-        let page = Transcript::load(&contents, id, |_| true).copy().into_page();
+        let page = Transcript::load(&contents, id, |_| true)
+            .await
+            .unwrap()
+            .copy()
+            .into_page();
         assert_eq!((page.entries.len(), page.tools), (9, Some(vec!["f".to_owned()])));
     }
 }

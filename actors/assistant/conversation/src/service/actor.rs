@@ -10,13 +10,16 @@ use tokio::task::AbortHandle;
 use troupe_protocol::access::Principal;
 use troupe_protocol::conversation::Scope;
 use troupe_protocol::id::{ConversationId, CorrelationId, TurnId};
+use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
 use troupe_runtime::{Actor, ActorError, Context, Deadline, TimerHandle};
+use troupe_store::StoreError;
 
 use super::forms::OpenForm;
 use super::steps::StepLog;
 use super::work::{CallStart, wait_of};
 use super::{responding, work};
+use crate::error::ConversationError;
 use crate::eviction::ActorActivity;
 use crate::messages::{ConversationMessage, MessageDetails};
 use crate::script::WaitingScript;
@@ -24,7 +27,7 @@ use crate::service::context::ConversationContext;
 use crate::state::{ConversationState, TurnEffect};
 use crate::storage::contents::ContentName;
 use crate::storage::contents::ContentStore;
-use crate::storage::fitting;
+use crate::storage::{ContentUnavailable, fitting};
 
 /// The actor of one conversation.
 pub(crate) struct ConversationActor {
@@ -32,6 +35,8 @@ pub(crate) struct ConversationActor {
     pub shared: Arc<ConversationContext>,
     pub activity: Arc<ActorActivity>,
     pub log: StepLog,
+    /// Whether the state has stubs in place of results that could not be read.
+    pub lacks_results: bool,
 }
 
 /// The running turn.
@@ -91,6 +96,7 @@ impl ConversationActor {
             shared,
             activity,
             log,
+            lacks_results: false,
         }
     }
 
@@ -295,12 +301,7 @@ impl ConversationActor {
             // After a restart, the node may only now have applied the record of the model that leads the turn.
             refresh().await;
         }
-        let steps = self.shared.trees.steps(self.id)?;
-        let last_step_at = steps.last().map(|step| step.at);
-        self.log.state = ConversationState::rebuild(steps).within(
-            services.settings.limits,
-            services.router.language_models().is_any(),
-        );
+        let last_step_at = self.load().await?;
         let Some(unfinished) = unfinished else {
             if let Err(error) = self.log.repair_summary().await {
                 tracing::warn!(conversation = %self.id, %error, "cannot update the summary of the conversation; the next turn updates it");
@@ -342,8 +343,8 @@ impl ConversationActor {
             self.log.state.mark_interrupted();
         }
         let long_calls = self.shared.open_long_calls(&self.log.state);
-        if has_had_its_time && long_calls.is_empty() {
-            // The person may have found another way in the meantime.
+        if self.lacks_results || (has_had_its_time && long_calls.is_empty()) {
+            // The person may have found another way in the meantime. Without its results, the answer could be wrong.
             self.break_off(ConversationState::timed_out, ctx).await;
         } else {
             for number in long_calls {
@@ -354,6 +355,29 @@ impl ConversationActor {
             self.perform(effects, ctx).await;
         }
         self.log.end_if_overtaken()
+    }
+
+    /// Builds the state from the stored steps, and returns the time of the last.
+    async fn load(&mut self) -> Result<Option<Timestamp>, StoreError> {
+        let trees = &self.shared.trees;
+        let mut steps = trees.steps(self.id)?;
+        self.lacks_results = trees.contents.insert_results(&mut steps).await.is_err();
+        let last_step_at = steps.last().map(|step| step.at);
+        let services = &self.shared.services;
+        let has_model = services.router.language_models().is_any();
+        self.log.state = ConversationState::rebuild(steps).within(services.settings.limits, has_model);
+        Ok(last_step_at)
+    }
+
+    /// Tries again to read the results that the state lacks.
+    pub(crate) async fn complete_results(&mut self) -> Result<(), ConversationError> {
+        if self.lacks_results && self.log.current.is_none() && self.log.unwritten.is_none() {
+            self.load().await?;
+        }
+        if self.lacks_results {
+            return Err(ContentUnavailable.into());
+        }
+        Ok(())
     }
 
     /// What continues the interrupted turn.

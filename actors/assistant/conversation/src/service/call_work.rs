@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use futures::TryStreamExt;
 use serde_json::Value;
 use troupe_documents::attachments::ProducedFile;
 use troupe_protocol::access::Principal;
@@ -217,7 +218,7 @@ impl CallWork {
         }
         let is_further = !script.made.is_empty();
         let stages = if is_further && script.waiting.is_none() {
-            self.stages(&script.turns)?
+            self.stages(&script.turns).await?
         } else {
             Vec::new()
         };
@@ -241,7 +242,10 @@ impl CallWork {
             .made
             .len()
             .saturating_sub(last_stage.map_or(0, |stage| stage.wanted.len()));
-        let made: Vec<ToolCall> = script.made.into_iter().skip(earlier_calls).map(whole).collect();
+        let mut made = Vec::new();
+        for call in script.made.into_iter().skip(earlier_calls) {
+            made.push(whole(call).await);
+        }
         let mut tools = self.tools().await;
         tools.forms = self.extras.forms.clone();
         let host = Arc::new(match script.waiting {
@@ -298,14 +302,15 @@ impl CallWork {
     }
 
     /// The stages of the script that ran last, oldest first. Without one of them, the script would repeat its changes.
-    fn stages(&self, turns: &[TurnId]) -> Result<Vec<ScriptStage>, Box<CallFailure>> {
+    async fn stages(&self, turns: &[TurnId]) -> Result<Vec<ScriptStage>, Box<CallFailure>> {
         let contents = &self.shared.trees.contents;
         let mut stages = Vec::new();
-        let keys = contents.stages(self.conversation).into_iter().rev();
-        for (_, key) in keys.filter(|(turn, _)| turns.contains(turn)) {
-            let Some(stage) = contents.get::<ScriptStage>(&key) else {
-                break;
-            };
+        let mut keys = contents.stages(self.conversation);
+        keys.retain(|(turn, _)| turns.contains(turn));
+        let mut latest_first =
+            contents.load_all::<ScriptStage>(keys.into_iter().rev().map(|(_, key)| key).collect());
+        let unavailable = |error| not_made(Problem::from(&error));
+        while let Some(Some(stage)) = latest_first.try_next().await.map_err(unavailable)? {
             let is_first = stage.start.is_some();
             stages.push(stage);
             if is_first {

@@ -155,7 +155,7 @@ impl ConversationContext {
         supervisor: SupervisorHandle,
         reconciler: Mailbox<ReconcilerMessage>,
     ) -> Result<Self, StoreError> {
-        let trees = ConversationTrees::open(&services.store)?;
+        let trees = ConversationTrees::open(&services.store)?.with_blobs(services.blobs.clone());
         let feed = trees.follow();
         Ok(Self {
             system: system.clone(),

@@ -10,10 +10,10 @@ use troupe_store::WriteError;
 use ulid::Ulid;
 
 use super::context::ConversationContext;
-use crate::TurnPosition;
 use crate::agent_loop::{ModelInput, Transcript, TranscriptEntry, TranscriptReply};
 use crate::calling::received::store_reads;
 use crate::storage::contents::{ContentName, ContentStore};
+use crate::{ConversationError, TurnPosition};
 
 /// The newest messages that are kept of a client's history: more than any model reads.
 const HISTORY_BYTES_MAX: usize = 4 * 1024 * 1024;
@@ -77,14 +77,15 @@ impl TranscriptWriter<'_> {
         self,
         from: TurnPosition,
         to: ConversationId,
-    ) -> Result<(), WriteError> {
+    ) -> Result<(), ConversationError> {
         let contents = &self.shared.trees.contents;
         let memo_of = |id| ContentStore::key(id, from.turn_id, ContentName::Memo);
         if let Some(memo) = contents.get::<serde_json::Value>(&memo_of(from.conversation_id)) {
             contents.put(memo_of(to), &memo).await?;
         }
-        let transcript = Transcript::load(contents, from.conversation_id, |turn| turn <= from.turn_id);
-        self.begin_with(to, transcript.copy()).await
+        let transcript =
+            Transcript::load(contents, from.conversation_id, |turn| turn <= from.turn_id).await?;
+        Ok(self.begin_with(to, transcript.copy()).await?)
     }
 
     async fn begin_with(self, id: ConversationId, transcript: Transcript) -> Result<(), WriteError> {

@@ -1,5 +1,6 @@
 //! What a conversation's actor does with each message.
 
+use futures::future::OptionFuture;
 use tokio::time::Instant;
 use troupe_protocol::api::ApprovalDecision;
 use troupe_protocol::api::FormReply;
@@ -96,6 +97,8 @@ impl ConversationActor {
             }
             ConversationMessage::Interrupt(reply) => reply.send(self.interrupt(ctx).await),
             ConversationMessage::Read(reply) => {
+                // A stub says by itself that its result is missing.
+                let _ = self.complete_results().await;
                 if let Some(conversation) = self.log.read() {
                     reply.send(conversation);
                 }
@@ -160,11 +163,16 @@ impl ConversationActor {
             reply.send(Err(error.into()));
             return self.log.end_if_overtaken();
         }
+        if let Err(error) = self.complete_results().await {
+            reply.send(Err(error));
+            return Ok(());
+        }
         if details.replaces.is_none() && self.log.state.turns().len() >= TURNS_MAX {
             reply.send(Err(ConversationError::Full(self.id)));
             return Ok(());
         }
-        let replaced = match details.replaces.map(|first| self.take_back(first)).transpose() {
+        let replaced = OptionFuture::from(details.replaces.map(|first| self.take_back(first))).await;
+        let replaced = match replaced.transpose() {
             Ok(replaced) => replaced,
             Err(error) => {
                 reply.send(Err(error));
@@ -198,6 +206,9 @@ impl ConversationActor {
         reply: ConversationReply<TurnId>,
         ctx: &Context<Self>,
     ) {
+        if let Err(error) = self.complete_results().await {
+            return reply.send(Err(error));
+        }
         let is_pending = decision.number.is_some_and(|number| {
             self.log
                 .state
@@ -388,12 +399,13 @@ impl ConversationActor {
     ///
     /// # Errors
     /// When there is no such turn, or the steps cannot be read.
-    pub(crate) fn take_back(&mut self, first: TurnId) -> Result<ReplacedTurns, ConversationError> {
+    pub(crate) async fn take_back(&mut self, first: TurnId) -> Result<ReplacedTurns, ConversationError> {
         if !self.log.has_turn(first) {
             return Err(ConversationError::TurnNotFound(first));
         }
         let first = self.log.state.first_replaced(first);
-        let steps = self.shared.trees.steps(self.id)?;
+        let mut steps = self.shared.trees.steps(self.id)?;
+        self.shared.trees.contents.insert_results(&mut steps).await?;
         let services = &self.shared.services;
         let has_model = services.router.language_models().is_any();
         let state =

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 use troupe_protocol::access::Principal;
-use troupe_protocol::event::FlowStep;
+use troupe_protocol::event::{FlowEvent, FlowStep};
 use troupe_runtime::blocking;
 use troupe_store::StoreError;
 
@@ -35,18 +35,12 @@ impl ResultLookup<'_> {
     ) -> Result<ConversationResult, ResultError> {
         let not_found = || ResultError::NotFound(name.to_owned());
         let wanted = ResultName::read(name).ok_or_else(not_found)?;
-        let find = || {
-            let handle = self.conversations.clone();
-            let wanted = wanted.clone();
-            let principal = principal.clone();
-            blocking(move || handle.results().find_result(&wanted, &principal))
-        };
-        if let Some(kept) = find().await?? {
+        if let Some(kept) = self.find_result(&wanted, principal).await? {
             return Ok(kept);
         }
         // Another node may have written it a moment ago.
         self.conversations.shared.trees.linearize().await?;
-        find().await??.ok_or_else(not_found)
+        self.find_result(&wanted, principal).await?.ok_or_else(not_found)
     }
 
     /// As [`stored_result`](Self::stored_result), for the whole `CallToolResult`.
@@ -57,11 +51,37 @@ impl ResultLookup<'_> {
         self.stored_result(name, principal).await?.whole(name)
     }
 
-    fn find_result(
+    async fn find_result(
         self,
         name: &ResultName,
         principal: &Principal,
-    ) -> Result<Option<ConversationResult>, StoreError> {
+    ) -> Result<Option<ConversationResult>, ResultError> {
+        let handle = self.conversations.clone();
+        let wanted = name.clone();
+        let principal = principal.clone();
+        let steps = blocking(move || handle.results().steps_with(&wanted, &principal)).await??;
+        let contents = &self.conversations.shared.trees.contents;
+        // A branch of a conversation has copies of its steps, but not of its large results.
+        let mut part = None;
+        for mut event in steps {
+            contents.insert_results(std::slice::from_mut(&mut event)).await?;
+            let FlowStep::McpResponseReady { call, result, .. } = event.step else {
+                continue;
+            };
+            let id = ResultId {
+                turn: event.turn_id,
+                call,
+            };
+            match ConversationResult::load(contents, event.conversation_id, id, result).await? {
+                whole @ ConversationResult::Whole(_) => return Ok(Some(whole)),
+                beginning => part = Some(beginning),
+            }
+        }
+        Ok(part)
+    }
+
+    /// The steps with a result of this name, from the latest conversation to the oldest. Blocks.
+    fn steps_with(self, name: &ResultName, principal: &Principal) -> Result<Vec<FlowEvent>, StoreError> {
         let trees = &self.conversations.shared.trees;
         let mut own = Vec::new();
         for owner in ConversationOwner::all_of(principal) {
@@ -73,29 +93,20 @@ impl ResultLookup<'_> {
             }
         }
         own.sort_unstable();
-        // A branch of a conversation has copies of its steps, but not of its large results.
-        let mut part = None;
+        let mut steps = Vec::new();
         for (_, conversation) in own.into_iter().rev() {
             let mut turns = trees.turns(conversation)?.into_iter();
             let Some(turn) = turns.rfind(|turn| name.is_in(*turn)) else {
                 continue;
             };
-            for event in trees.steps_of_turn(conversation, turn)? {
-                if let FlowStep::McpResponseReady { call, result, .. } = event.step
-                    && call == name.call
-                {
-                    match ConversationResult::load(
-                        &trees.contents,
-                        conversation,
-                        ResultId { turn, call },
-                        result,
-                    ) {
-                        whole @ ConversationResult::Whole(_) => return Ok(Some(whole)),
-                        beginning => part = Some(beginning),
-                    }
-                }
-            }
+            let is_named = |event: &FlowEvent| matches!(event.step, FlowStep::McpResponseReady { call, .. } if call == name.call);
+            steps.extend(
+                trees
+                    .steps_of_turn(conversation, turn)?
+                    .into_iter()
+                    .filter(is_named),
+            );
         }
-        Ok(part)
+        Ok(steps)
     }
 }

@@ -147,7 +147,8 @@ impl TurnsById<'_> {
     ) -> Result<ConversationId, ConversationError> {
         let trees = &self.conversations.shared.trees;
         trees.linearize().await?;
-        let steps = trees.steps(at.conversation_id)?;
+        let mut steps = trees.steps(at.conversation_id)?;
+        trees.contents.insert_results(&mut steps).await?;
         let mut turns: Vec<&[FlowEvent]> = steps.chunk_by(|one, next| one.turn_id == next.turn_id).collect();
         let last = turns.iter().position(|turn| turn[0].turn_id == at.turn_id);
         let later = turns.split_off(last.map_or(0, |last| last + 1));

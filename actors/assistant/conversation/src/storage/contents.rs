@@ -1,19 +1,29 @@
 //! Values of a conversation that may be larger than a record: the pages of its transcript, large results, and the stages of scripts.
 //!
-//! A value is JSON text. A short one is a single record. A long one is written in parts first, under a name of its own; the record
-//! that names the parts is written together with a step, so a value exists exactly if its step does.
+//! A value is JSON text. A short one is a single record. A long one is written first: as a blob, or else in parts under a name of its own.
+//! The record that names it is written together with a step, so a value exists exactly if its step does.
 
+use std::collections::BTreeSet;
+
+use futures::stream::{self, BoxStream, StreamExt};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use troupe_blobs::BlobReference;
 use troupe_protocol::id::{ConversationId, TurnId};
-use troupe_runtime::Deadline;
+use troupe_runtime::{Deadline, blocking};
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::WRITE_TIMEOUT;
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 use ulid::Ulid;
 
+use super::blobs::{ContentBlobs, ContentUnavailable};
+
 const TREE: &str = "conversation.contents";
 const SCHEMA_VERSION: u16 = 1;
+/// Longest value that is not worth a blob, whose file takes a block of the disk.
+pub(super) const INLINE_BYTES_MAX: usize = 4 * 1024;
+/// Blobs that one reader fetches at the same time.
+pub(super) const READS_AT_ONCE: usize = 8;
 /// Longest value that shares a write with steps.
 const SHORT_BYTES_MAX: usize = 8 * 1024;
 /// A part fits into a record even if each of its bytes is escaped, and two fit into a write.
@@ -38,7 +48,13 @@ pub enum StoredContent {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PreparedContent {
     key: String,
-    content: StoredContent,
+    record: ContentRecord,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum ContentRecord {
+    Log(StoredContent),
+    Blob(BlobReference),
 }
 
 /// What a value is, within its turn.
@@ -48,6 +64,8 @@ pub(crate) enum ContentName {
     Page(usize),
     /// The result of the call of this number.
     Result(u32),
+    /// The result that the step of this call would have, if it is in a blob.
+    StepResult(u32),
     /// The stage of a script that ends before the step of this number.
     Stage(usize),
     /// What the phrasebook wants to know later.
@@ -62,6 +80,7 @@ pub(crate) enum ContentName {
 pub(crate) struct ContentStore {
     store: Store,
     pub tree: ReplicatedTree<StoredContent>,
+    pub blobs: ContentBlobs,
 }
 
 impl ContentStore {
@@ -69,6 +88,7 @@ impl ContentStore {
         Self {
             store: store.clone(),
             tree: store.replicated(TREE, SCHEMA_VERSION, LIFE_CYCLE),
+            blobs: ContentBlobs::open(store),
         }
     }
 
@@ -76,6 +96,7 @@ impl ContentStore {
         match name {
             ContentName::Page(step) => format!("{id}/{turn}/page/{step:06}"),
             ContentName::Result(call) => format!("{id}/{turn}/result/{call:06}"),
+            ContentName::StepResult(call) => format!("{id}/{turn}/step/{call:06}"),
             ContentName::Stage(step) => format!("{id}/{turn}/stage/{step:06}"),
             ContentName::Memo => format!("{id}/{turn}/memo"),
             ContentName::Interruption => format!("{id}/{turn}/interruption"),
@@ -83,16 +104,24 @@ impl ContentStore {
         }
     }
 
-    /// Writes the parts of a value, if it needs any.
+    /// Writes the blob or the parts of a value, if it needs any.
     pub async fn prepare(
         &self,
         key: String,
         value: &(impl Serialize + Sync),
     ) -> Result<PreparedContent, WriteError> {
         let text = serde_json::to_string(value).unwrap_or_default();
+        // Values without a number are replaced, and are read without waiting.
+        if text.len() > INLINE_BYTES_MAX
+            && numbered(&key).is_some()
+            && let Some(reference) = self.blobs.store(text.clone().into()).await
+        {
+            let record = ContentRecord::Blob(reference);
+            return Ok(PreparedContent { key, record });
+        }
         if text.len() <= SHORT_BYTES_MAX {
-            let content = StoredContent::Text(text);
-            return Ok(PreparedContent { key, content });
+            let record = ContentRecord::Log(StoredContent::Text(text));
+            return Ok(PreparedContent { key, record });
         }
         let prefix = format!("{key}/{}", Ulid::generate());
         let mut rest = text.as_str();
@@ -113,21 +142,50 @@ impl ContentStore {
                 .write_records(batch, Deadline::within(WRITE_TIMEOUT))
                 .await?;
         }
-        let content = StoredContent::Parts { prefix, count };
-        Ok(PreparedContent { key, content })
+        let record = ContentRecord::Log(StoredContent::Parts { prefix, count });
+        Ok(PreparedContent { key, record })
     }
 
     pub fn put_into(&self, batch: &mut RecordBatch, prepared: &PreparedContent) -> Result<(), StoreError> {
-        self.tree.put_into(batch, &prepared.key, &prepared.content)
+        match &prepared.record {
+            ContentRecord::Log(content) => self.tree.put_into(batch, &prepared.key, content),
+            ContentRecord::Blob(reference) => self.blobs.put_into(batch, &prepared.key, reference),
+        }
     }
 
     /// Writes a value without a step.
     pub async fn put(&self, key: String, value: &(impl Serialize + Sync)) -> Result<(), WriteError> {
-        let PreparedContent { key, content } = self.prepare(key, value).await?;
-        self.tree.put(&key, &content).await
+        let mut batch = RecordBatch::default();
+        self.put_into(&mut batch, &self.prepare(key, value).await?)?;
+        self.store
+            .write_records(batch, Deadline::within(WRITE_TIMEOUT))
+            .await
     }
 
-    /// Nothing if there is no such value, or if it is damaged: what a model reads can be made again from the steps.
+    /// A value with a number, wherever it is. `None` as with [`get`](Self::get).
+    pub async fn load<T>(&self, key: String) -> Result<Option<T>, ContentUnavailable>
+    where
+        T: DeserializeOwned + Send + 'static,
+    {
+        if let Some(reference) = self.blobs.reference(&key)? {
+            return self.blobs.read(&reference).await.map(Some);
+        }
+        let contents = self.clone();
+        let read = blocking(move || contents.get(&key)).await;
+        read.map_err(|_| ContentUnavailable)
+    }
+
+    /// As [`load`](Self::load), in the order of the keys, and reading ahead.
+    pub fn load_all<T>(&self, keys: Vec<String>) -> BoxStream<'_, Result<Option<T>, ContentUnavailable>>
+    where
+        T: DeserializeOwned + Send + 'static,
+    {
+        let loads = stream::iter(keys).map(|key| self.load(key));
+        loads.buffered(READS_AT_ONCE).boxed()
+    }
+
+    /// A value that is in the log. Nothing if there is no such value, or if it is damaged: what a model reads can be made again from
+    /// the steps.
     pub fn get<T: DeserializeOwned>(&self, key: &str) -> Option<T> {
         self.get_or(key, None)
     }
@@ -135,7 +193,10 @@ impl ContentStore {
     /// As [`get`](Self::get), as if `unstored` were written.
     pub fn get_or<T: DeserializeOwned>(&self, key: &str, unstored: Option<&PreparedContent>) -> Option<T> {
         let record = |key: &str| match unstored {
-            Some(unstored) if unstored.key == key => Some(unstored.content.clone()),
+            Some(PreparedContent {
+                key: own,
+                record: ContentRecord::Log(content),
+            }) if own == key => Some(content.clone()),
             _ => self.tree.get(key).ok().flatten(),
         };
         let text = match record(key)? {
@@ -162,12 +223,25 @@ impl ContentStore {
     }
 
     fn keys_of(&self, id: ConversationId, wanted: &str) -> Vec<(TurnId, String)> {
-        let keys = self.tree.keys_with_prefix(&format!("{id}/")).flatten();
-        let page = |key: String| match key.split('/').collect::<Vec<_>>().as_slice() {
-            [_, turn, kind, _] if *kind == wanted => Some((turn.parse().ok()?, key.clone())),
+        let prefix = format!("{id}/");
+        let keys = self
+            .tree
+            .keys_with_prefix(&prefix)
+            .chain(self.blobs.keys(&prefix));
+        let keys: BTreeSet<String> = keys.flatten().collect();
+        let with_turn = |key: String| match numbered(&key)? {
+            (turn, kind) if kind == wanted => Some((turn.parse().ok()?, key.clone())),
             _ => None,
         };
-        keys.filter_map(page).collect()
+        keys.into_iter().filter_map(with_turn).collect()
+    }
+}
+
+/// The turn and the kind of a value whose name has a number.
+fn numbered(key: &str) -> Option<(&str, &str)> {
+    match key.split('/').collect::<Vec<_>>()[..] {
+        [_, turn, kind, _] => Some((turn, kind)),
+        _ => None,
     }
 }
 

@@ -5,15 +5,18 @@
 //! the two gets a conflict. State is **owned** by the conversation's actor, which rebuilds it from here.
 
 pub(super) mod allowed_tools;
+mod blobs;
 pub(super) mod contents;
 mod index;
 pub mod record;
+mod step_results;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use troupe_blobs::BlobService;
 use troupe_protocol::access::Principal;
 use troupe_protocol::event::{FlowEvent, FlowStep, StepsRecord};
 use troupe_protocol::id::{ConversationId, TurnId};
@@ -23,6 +26,7 @@ use troupe_store::replicated::{RecordVersion, TreeFeed, Versioned, WRITE_TIMEOUT
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError, retry_on_conflict};
 
 use allowed_tools::AllowedToolStore;
+pub use blobs::{ContentUnavailable, incomplete_conversations};
 use contents::{ContentStore, PreparedContent};
 use index::ConversationIndex;
 use record::{ConversationOwner, ConversationRecord, InstructionsRecord, LastSaved, UnfinishedTurn};
@@ -91,6 +95,13 @@ impl ConversationTrees {
             last_saved: store.replicated(LAST_SAVED_TREE, SCHEMA_VERSION, LAST_SAVED_LIFE_CYCLE),
             instructions: store.replicated(INSTRUCTIONS_TREE, SCHEMA_VERSION, INSTRUCTIONS_LIFE_CYCLE),
         })
+    }
+
+    /// Lets it store and read the contents that are not in the log.
+    #[must_use]
+    pub fn with_blobs(mut self, service: BlobService) -> Self {
+        self.contents.blobs.service = Some(service);
+        self
     }
 
     /// Which conversations change from now on, by their keys.
@@ -274,7 +285,7 @@ impl ConversationTrees {
     }
 
     /// The steps of a conversation, oldest first. A turn with an unreadable step is left out: going on from the others
-    /// could repeat a call.
+    /// could repeat a call. Large results are stubs, which [`ContentStore::insert_results`] replaces.
     pub fn steps(&self, id: ConversationId) -> Result<Vec<FlowEvent>, StoreError> {
         let prefix = format!("{id}/");
         let records = self.steps.scan_prefix(&prefix);
@@ -322,7 +333,11 @@ impl ConversationTrees {
         summarise: impl Fn(&mut ConversationRecord),
     ) -> Result<Option<ConversationRecord>, WriteError> {
         let mut batch = RecordBatch::default();
-        for (position, record) in StepsRecord::pack(steps) {
+        let (stored, references) = self.contents.extract_results(steps).await;
+        for (key, reference) in &references {
+            self.contents.blobs.put_into(&mut batch, key, reference)?;
+        }
+        for (position, record) in StepsRecord::pack(&stored) {
             let first = &steps[position];
             let number = number + position;
             let key = format!("{}/{}/{number:06}", first.conversation_id, first.turn_id);
@@ -385,6 +400,10 @@ impl ConversationTrees {
             }
             for key in self.steps.keys_with_prefix(prefix).take(REMOVED_AT_ONCE) {
                 self.steps.remove_into(&mut batch, &key?);
+            }
+            let room = (2 * REMOVED_AT_ONCE).saturating_sub(batch.changes.len());
+            for key in self.contents.blobs.keys(prefix).take(room) {
+                self.contents.blobs.remove_into(&mut batch, &key?);
             }
             let is_last = batch.changes.len() < REMOVED_AT_ONCE;
             if let Some(key) = conversation {

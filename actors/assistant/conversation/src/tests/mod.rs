@@ -171,6 +171,7 @@ async fn node_with(
         for_model: Default::default(),
         files: None,
         store: store.clone(),
+        blobs: troupe_blobs::testkit::service(store, cluster.clone()),
         router: router.clone(),
         caller,
         screen_reader: Arc::new(troupe_glazyr::NoScreen),

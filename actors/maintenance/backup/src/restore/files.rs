@@ -109,7 +109,9 @@ fn write_files(
                     blob.write(&bytes)?;
                 }
             }
-            Some(BackupPart::File(_) | BackupPart::Records(_) | BackupPart::Home(_)) => {}
+            Some(
+                BackupPart::File(_) | BackupPart::Records(_) | BackupPart::Home(_) | BackupPart::Deleted(_),
+            ) => {}
             None => break,
         }
     }

@@ -195,6 +195,7 @@ fn restored(summary: RestoreSummary) -> Restored {
         secrets_to_set: summary.secrets_to_set,
         documents: summary.documents,
         documents_without_files: summary.documents_without_files,
+        chat_files_missing: summary.chat_files_missing,
         homes: summary.homes,
         homes_incomplete: summary.homes_incomplete,
         servers_with_outside_files: summary.servers_with_outside_files,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use axum::{Json, extract::State, response::IntoResponse};
+use axum::{Extension, Json, extract::State, response::IntoResponse};
 use http::StatusCode;
 use secrecy::ExposeSecret;
 use serde::Deserialize;
@@ -24,6 +24,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 use crate::everywhere;
 use crate::state::ApiState;
 use crate::status::cluster::RECOVERY_ADVICE;
+use crate::status::findings::ChangeWarnings;
 
 pub const COMPACTIONS_PATH: &str = "/api/v1/cluster/compactions";
 /// How often a node that removes itself checks whether the removal has happened.
@@ -189,7 +190,7 @@ async fn remove_member(
     caller: Caller,
     ApiPath(id): ApiPath<String>,
     ApiQuery(query): ApiQuery<RemoveQuery>,
-) -> ApiResult<StatusCode> {
+) -> ApiResult<(Extension<ChangeWarnings>, StatusCode)> {
     let member = everywhere::member(&state, &id)?;
     require_confirmation(query.confirm.as_deref(), &member, "remove")?;
     let audited = state.auditing(&caller, "node.remove", member.name.as_str());
@@ -211,7 +212,12 @@ async fn remove_member(
     };
     audited.ended(&done.as_ref().map_err(|error| &error.problem().detail));
     done.map_err(|error| with_recovery_advice(&state, error))?;
-    Ok(StatusCode::NO_CONTENT)
+    let mut warnings = Vec::new();
+    if member.state == MemberState::Down {
+        let replaced = state.removals.replace_copies(&member).await;
+        warnings.extend(replaced.err().map(|error| error.detail));
+    }
+    Ok((Extension(ChangeWarnings(warnings)), StatusCode::NO_CONTENT))
 }
 
 /// Without a majority, no node can be removed, however often the operator retries.

@@ -62,6 +62,7 @@
       <p>The backup of {moment(restored.made_at)} is restored: {plural(restored.put, "record")} written, {restored.removed} removed.</p>
       {#if restored.secrets_to_set?.length}<p class="text-warn">Set these secrets again: {restored.secrets_to_set.join(", ")}.</p>{/if}
       {#if restored.documents_without_files}<p class="text-warn">The files of {plural(restored.documents_without_files, "document")} are missing.</p>{/if}
+      {#if restored.chat_files_missing}<p class="text-warn">The backup lacks {plural(restored.chat_files_missing, "file")} with results of chats.</p>{/if}
       {#if restored.homes?.length}<p>These servers now have the home folders of the backup: {restored.homes.join(", ")}.</p>{/if}
       {#if restored.homes_incomplete?.length}<p class="text-warn">In the backup, the home folders of these servers are missing or outdated: {restored.homes_incomplete.join(", ")}.</p>{/if}
       {#if restored.keys_of_other_nodes?.length}<p class="text-warn">Revoke the keys of the former nodes, unless you need them: {restored.keys_of_other_nodes.join(", ")}.</p>{/if}

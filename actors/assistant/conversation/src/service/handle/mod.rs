@@ -60,6 +60,8 @@ pub const TITLE_BYTES_MAX: usize = 200;
 pub struct ConversationServices {
     /// Where conversations are stored.
     pub store: Store,
+    /// Where their large contents are.
+    pub blobs: troupe_blobs::BlobService,
     pub router: RouterHandle,
     pub caller: Arc<dyn ToolCaller>,
     /// Reads the caller's screen.
