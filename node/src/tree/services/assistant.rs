@@ -45,7 +45,7 @@ pub(super) fn build(
     let ServiceDependencies {
         system, top, store, ..
     } = *ground;
-    let cluster = &ground.cluster;
+    let ServiceDependencies { cluster, blobs, .. } = ground;
     let RecordHandles { access, registry, .. } = records;
     let (health_child, health) = health::child(
         system,
@@ -78,7 +78,7 @@ pub(super) fn build(
         config,
         screen::ScreenDependencies {
             store,
-            blobs: &ground.blobs,
+            blobs,
             router: &router,
             caller: Arc::new(upstreams.clone()),
             vision: vision.clone(),
@@ -89,8 +89,8 @@ pub(super) fn build(
         documents::build(config, ground, &router, &vision, &model_pool, access.policy())?;
     let calculator = builtin::calculator();
     let services = ConversationServices {
-        store: ground.store.clone(),
-        blobs: ground.blobs.clone(),
+        store: store.clone(),
+        blobs: blobs.clone(),
         router: router.clone(),
         caller: Arc::new(upstreams.through(CallSource::Chat)),
         screen_reader: Arc::new(glazyr.clone()),
@@ -105,8 +105,7 @@ pub(super) fn build(
         for_tools: builtin::for_tools(&documents, &calculator),
         for_model: for_model(ground, records, upstreams, &health, &documents, &language_model),
     };
-    let (conversations, conversations_child) =
-        ConversationsHandle::build(system, top.child("conversations"), services)?;
+    let (conversations, chats) = ConversationsHandle::build(system, top.child("conversations"), services)?;
     let server_health = health.clone();
     let dependencies = builtin::BuiltinDependencies {
         registry,
@@ -129,7 +128,7 @@ pub(super) fn build(
         router_child,
         language_model_child,
         documents_child,
-        conversations_child,
+        chats,
     ]);
     Ok(AssistantHandles {
         health,
