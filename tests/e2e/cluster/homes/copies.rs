@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use jiff::Timestamp;
-use serde_json::json;
+use serde_json::{Value, json};
 use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::files::files_containing;
 use troupe_tests::network::{isolated, mount_disk};
@@ -122,6 +122,11 @@ async fn a_failover_has_the_writes_made_during_a_slow_call_and_one_command_rever
                 cluster.nodes[witness].cli(&command).await.ok();
             }
             add_copied(&notebook, &api, "after").await;
+            // After a move, the server waits for its node until the log says that its copy is complete.
+            let is_complete = |placement: &Value| placement["is_copy_behind"].is_null();
+            cluster
+                .wait_placement(SERVER, "with a complete copy", is_complete)
+                .await;
             let text = fail_over(cluster, holder, &notebook).await;
             assert!(!text.contains("revert-files"), "{text}");
             notebook.assert_has(&["before", "after"], &[]).await;

@@ -106,7 +106,7 @@ impl RepairPass<'_> {
             return false;
         }
         let deadline = Deadline::within(COPY_TIMEOUT);
-        let is_stored = self.replicas.store_at(node.id, id, None, deadline).await;
+        let is_stored = self.replicas.copy_to(node.id, id, deadline).await;
         if !is_stored {
             self.refusing.lock().insert(node.id);
         }

@@ -15,8 +15,10 @@ use super::BlobReplicas;
 use super::layout::ReplicaLayout;
 use crate::{BlobError, BlobService};
 
-/// Without a content, the receiver fetches it from the sender.
+/// A new blob, which then waits for its reference. Without a content, the receiver fetches it from the sender.
 const STORE: Rpc<(BlobId, Option<Bytes>), ()> = Rpc::new("blob_store");
+/// A further copy of a blob that has a reference. It waits for none, so that it goes as soon as that is removed.
+const COPY: Rpc<BlobId, ()> = Rpc::new("blob_copy");
 /// The answer says of each blob whether the node has it.
 const INVENTORY: Rpc<Vec<BlobId>, Vec<bool>> = Rpc::new("blob_inventory");
 /// The question names the nodes that stay.
@@ -37,6 +39,14 @@ impl BlobReplicas<'_> {
             let service = BlobService(shared);
             let stored = service.replicas().store_for_peer(&id, content, &context).await;
             stored.map_err(|error| ServiceError::from(&error))
+        });
+        cluster.serve_with(COPY, shared, |shared, id: BlobId, context| async move {
+            let service = BlobService(shared);
+            let copying = async {
+                service.reserve().check_space(0)?;
+                service.fetch(&id, &[context.from], context.deadline).await
+            };
+            copying.await.map_err(|error| ServiceError::from(&error))
         });
         cluster.serve_with(INVENTORY, shared, |shared, ids: Vec<BlobId>, _| async move {
             let look = move |service: &BlobService| Ok(ids.iter().map(|id| service.is_on_disk(id)).collect());
@@ -71,28 +81,30 @@ impl BlobReplicas<'_> {
         Ok(self.service.put(id, content).await?)
     }
 
-    /// Has a node store a blob, and returns whether it did. Another node fetches a large or absent content from this one.
+    /// Has another node fetch a referenced blob from this one, and returns whether it did.
+    pub(super) async fn copy_to(self, node: NodeId, id: &BlobId, deadline: Deadline) -> bool {
+        let copied = self.service.0.cluster.ask_node(node, COPY, id, deadline).await;
+        copied
+            .inspect_err(|error| tracing::debug!(%node, %id, %error, "a node has not copied a file"))
+            .is_ok()
+    }
+
+    /// Has a node store a new blob, and returns whether it did. Another node fetches a large content from this one.
     pub(super) async fn store_at(
         self,
         node: NodeId,
         id: &BlobId,
-        content: Option<Bytes>,
+        content: Bytes,
         deadline: Deadline,
     ) -> bool {
         let cluster = &self.service.0.cluster;
-        let stored = match content {
-            Some(content) if node == cluster.node_id() => {
-                let stored = self.store_here(id, content).await;
-                stored.map_err(|error| error.to_string())
-            }
-            _ => {
-                let request = (
-                    id.clone(),
-                    content.filter(|small| small.len() <= INLINE_BYTES_MAX),
-                );
-                let stored = cluster.ask_node(node, STORE, &request, deadline).await;
-                stored.map_err(|error| error.to_string())
-            }
+        let stored = if node == cluster.node_id() {
+            let stored = self.store_here(id, content).await;
+            stored.map_err(|error| error.to_string())
+        } else {
+            let request = (id.clone(), (content.len() <= INLINE_BYTES_MAX).then_some(content));
+            let stored = cluster.ask_node(node, STORE, &request, deadline).await;
+            stored.map_err(|error| error.to_string())
         };
         stored
             .inspect_err(|error| tracing::debug!(%node, %id, error, "a node has not stored a file"))

@@ -161,6 +161,7 @@ async fn copies_are_made_again_after_a_long_absence_or_damage() {
 async fn leaving_nodes_hand_their_blobs_over_and_a_blob_goes_with_its_reference() {
     let cluster = TestCluster::new(5);
     let ids = cluster.fill().await;
+    cluster.repair(0..5).await;
     let id_of = |number| cluster.net.node(number).node_id();
     let staying = BTreeSet::from([0, 1].map(id_of));
     for leaving in 2..5 {
@@ -170,7 +171,6 @@ async fn leaving_nodes_hand_their_blobs_over_and_a_blob_goes_with_its_reference(
     assert!(ids.iter().all(|id| cluster.holders(id).starts_with(&[0, 1])));
 
     for node in &cluster.nodes {
-        node.sweep().await.unwrap();
         BlobReference::tree(&node.0.store).remove("1").await.unwrap();
         node.sweep().await.unwrap();
     }

@@ -46,7 +46,7 @@ impl BlobReplicas<'_> {
         let mut copies = 0;
         while copies < layout.wanted() {
             for node in untried.by_ref().take(further) {
-                asked.push(self.store_at(node.id, &id, Some(content.clone()), deadline));
+                asked.push(self.store_at(node.id, &id, content.clone(), deadline));
             }
             // In a larger cluster, this node may get no copy, and then could not repair the blob.
             let may_stop = copies >= layout.required && layout.nodes.len() == layout.wanted();
