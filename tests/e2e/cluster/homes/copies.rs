@@ -263,7 +263,7 @@ async fn a_restore_right_after_a_move_sets_the_newer_files_aside() {
     node.back_up(&backup).await;
     ada.add("newer").await;
     node.cli(&["server", "set", SERVER, "--on", "node-1"]).await.ok();
-    let has_moved = |placement: &serde_json::Value| placement["people"] == json!({ "node-1": 1 });
+    let has_moved = |placement: &Value| placement["people"] == json!({ "node-1": 1 });
     cluster
         .wait_placement(SERVER, "with its person on node-1", has_moved)
         .await;
