@@ -197,6 +197,12 @@ impl UpstreamActor {
         let id = connection.connection_context.connection;
         let reason = connection.connection_context.reason();
         self.watch_process(&connection, ctx);
+        if connection.is_process() {
+            let pooled_server = Arc::clone(&self.pooled_server);
+            ctx.spawn_untraced("write back the start's pages", async move {
+                pooled_server.files.after_start().await;
+            });
+        }
         self.pooled_server.publish(ConnectionState::Ready(connection));
         self.pooled_server.resubscriber.subscriptions_lost();
         self.emit(UpstreamEvent::Up {

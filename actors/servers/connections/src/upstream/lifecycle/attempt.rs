@@ -80,7 +80,8 @@ pub(super) async fn run(
     }
     dependencies.session = pooled_server.session.session_to_resume(&endpoint);
     let hint = *pooled_server.handshake.era.lock();
-    let mut connected = connect(&endpoint, &dependencies, hint).await;
+    let connecting = Box::pin(connect(&endpoint, &dependencies, hint));
+    let mut connected = pooled_server.files.during_start(connecting).await;
     let lacks_account =
         |failure: &ConnectFailure| may_lack_account(failure, pooled_server.config.is_process());
     if pooled_server.is_without_account() && connected.as_ref().is_err_and(lacks_account) {

@@ -12,7 +12,7 @@ use troupe_server_log::LogRing;
 
 use crate::upstream::connection_key::ConnectionIdentity;
 use crate::upstream::processes::disk_writes::{
-    self, DiskWrites, EndingProcess, NamedPaths, WriteBaseline, WriteCause, WritePlace,
+    DiskWrites, EndingProcess, NamedPaths, PageWriteBack, WriteBaseline, WriteCause, WritePlace,
 };
 use crate::upstream::processes::running_calls::{RunningCall, RunningCalls};
 use crate::upstream::processes::{ServerProcesses, WatchedWrites, WriteEvidence};
@@ -29,8 +29,7 @@ pub(in crate::upstream) struct ProcessFiles {
     pub calls_in_home: Arc<RunningCalls>,
     disk_writes: Mutex<DiskWrites>,
     named_paths: Mutex<NamedPaths>,
-    /// The process of which no write hides in a page that was changed before its first call.
-    written_back: tokio::sync::Mutex<Option<u32>>,
+    write_back: tokio::sync::Mutex<PageWriteBack>,
     /// Held while the cause of writes is looked for.
     checking_writes: tokio::sync::Mutex<()>,
     processes: Arc<ServerProcesses>,
@@ -96,7 +95,7 @@ impl ProcessFiles {
             calls_in_home: processes.calls_of(&owner.home_owner()),
             disk_writes: Mutex::default(),
             named_paths: Mutex::default(),
-            written_back: tokio::sync::Mutex::default(),
+            write_back: tokio::sync::Mutex::default(),
             checking_writes: tokio::sync::Mutex::default(),
             processes,
             last_changed_at: Mutex::default(),
@@ -142,14 +141,37 @@ impl ProcessFiles {
         call
     }
 
+    /// Runs the start of the process, and prepares the watch of its writes meanwhile.
+    pub async fn during_start<T>(&self, start: impl Future<Output = T>) -> T {
+        let preparing = async {
+            if self.processes.watches_writes() {
+                self.write_back.lock().await.before_start().await;
+            }
+            std::future::pending().await
+        };
+        tokio::select! {
+            biased;
+            never = preparing => never,
+            started = start => started,
+        }
+    }
+
+    /// Covers the writes of the start, so that the first call need not.
+    pub async fn after_start(&self) {
+        if self.processes.watches_writes()
+            && let Some(process) = self.single_process.ids().pop()
+        {
+            self.write_back.lock().await.catch_up(process).await;
+        }
+    }
+
     /// Comes before a call that may write, so that an addition to a file that was just changed is counted.
     async fn reveal_writes(&self) {
-        let process = self.single_process.ids().pop();
-        let mut written_back = self.written_back.lock().await;
-        let Some(process) = process.filter(|process| *written_back != Some(*process)) else {
+        let Some(process) = self.single_process.ids().pop() else {
             return;
         };
-        if !disk_writes::write_pages_back().await
+        let mut write_back = self.write_back.lock().await;
+        if !write_back.catch_up(process).await
             && let Ok(Some(homes)) = self.processes.home_manager()
             && homes
                 .has_written(&self.processes.unit, WriteEvidence::Unseen)
@@ -158,7 +180,7 @@ impl ProcessFiles {
         {
             return;
         }
-        *written_back = Some(process);
+        write_back.settle(process);
     }
 
     /// Runs `close`, which ends the process. A server may save after its answer, or as soon as its input ends.

@@ -5,7 +5,7 @@
 //! # Layout
 //! - here: when the counters are read; `cause`: whether their rise is state; `bytecode`: the caches that Python has written;
 //!   `home`: the changes of a personal home; `common`: those beside the program; `stray`: those at a place that no call has
-//!   named; `end`: the writes of a process that is stopped
+//!   named; `end`: the writes of a process that is stopped; `write_back`: what makes Linux count every write
 
 mod bytecode;
 mod cause;
@@ -13,6 +13,7 @@ mod common;
 mod end;
 mod home;
 mod stray;
+mod write_back;
 
 use std::fs::File;
 use std::os::unix::fs::FileExt;
@@ -27,13 +28,12 @@ pub(in crate::upstream) use end::EndingProcess;
 use home::FileSizes;
 pub(in crate::upstream) use stray::{NamedPaths, WritePlace};
 use troupe_processes::single_process::SingleProcess;
-use troupe_runtime::blocking;
+pub(in crate::upstream) use write_back::PageWriteBack;
 
 /// A server may save after its answer, so a call that only reads excuses no write so soon after another call.
 const SAVES_WITHIN: Duration = Duration::from_secs(5);
 /// How long a list of descendants is used. One that ends meanwhile adds its bytes to those of its parent.
 const TREE_AGE_MAX: Duration = Duration::from_secs(1);
-const WRITE_BACK_TIMEOUT: Duration = Duration::from_secs(5);
 /// The times of files come from a clock that advances in ticks.
 const FILE_TIMES_LAG: Duration = Duration::from_millis(20);
 
@@ -124,13 +124,6 @@ pub(in crate::upstream) struct DiskWrites {
     changed_at: Option<Instant>,
     /// Whether all writes since the baseline are those of calls that only read.
     is_excused: bool,
-}
-
-/// Has all pages written back, because Linux counts no write to a page that is changed already, and does not tell which these are.
-/// Returns whether that has ended in time.
-pub(in crate::upstream) async fn write_pages_back() -> bool {
-    let writing = tokio::time::timeout(WRITE_BACK_TIMEOUT, blocking(rustix::fs::sync));
-    matches!(writing.await, Ok(Ok(())))
 }
 
 impl DiskWrites {
