@@ -1,5 +1,6 @@
 //! `troupe doctor`: checks this machine, and the node that runs on it if there is one.
 
+mod models;
 mod sandbox;
 mod secret_sources;
 mod upgrade;
@@ -23,14 +24,11 @@ use troupe_client::output::{Output, Table, counted};
 use troupe_config as config;
 use troupe_config::{CLUSTER_LISTEN_DEFAULT, Config, Flags};
 use troupe_edge::certificates::CertificateFiles;
-use troupe_multimodal::files::{HIBARI, KOKORO, MOONSHINE, ModelRequirement, PP_OCR, RERANKER, SILERO, VIT};
 use troupe_outbound::programs::install_hint;
-use troupe_protocol::routing::ModelState;
 use troupe_runtime::clock;
 use troupe_store::{Store, StoreError};
 
 use super::model;
-use crate::tree::model_folders;
 
 /// Commands that registered servers often start with.
 const TOOLS: [(&str, &str); 4] = [
@@ -187,8 +185,7 @@ async fn examine(target: &Target, args: DoctorArgs) -> Vec<Check> {
             {
                 checks.push(Check::new("discovery", CheckVerdict::Error, error.to_string()));
             }
-            checks.push(model_files(&config, &folder));
-            checks.extend(files_of_models(&config, &folder));
+            checks.extend(models::check(running.as_ref(), &config, &folder).await);
         }
         Err(error) => checks.push(Check::new("data folder", CheckVerdict::Error, error.to_string())),
     }
@@ -361,52 +358,6 @@ fn admin_key(folder: &Path) -> Check {
         CheckVerdict::Ok,
         format!("{}: readable by its owner only", path.display()),
     )
-}
-
-/// Searches the same folders as the node.
-fn model_files(config: &Config, data: &Path) -> Check {
-    if config.embedding.url.get().is_some() {
-        let detail = format!(
-            "not needed: the configured endpoint creates embeddings with {}",
-            config.embedding.model
-        );
-        return Check::new(MODEL_FILES, CheckVerdict::Ok, detail);
-    }
-    let model = match config.embedding.own_model() {
-        Ok(model) => model,
-        Err(reason) => return Check::new(MODEL_FILES, CheckVerdict::Error, reason),
-    };
-    match model.wanted().find(&model_folders(config, data)) {
-        Ok(found) => Check::new(
-            MODEL_FILES,
-            CheckVerdict::Ok,
-            format!("{}, {}", found.folder.display(), found.runtime.display()),
-        ),
-        Err(missing) => {
-            let detail = format!("{missing}. Until the model is installed, only keyword search finds tools");
-            // A model that the settings name is not optional.
-            let check = if config.embedding.model.is_empty() {
-                Check::note(MODEL_FILES, detail)
-            } else {
-                Check::new(MODEL_FILES, CheckVerdict::Warning, detail)
-            };
-            check.with_fetch_commands(missing.fetch_commands)
-        }
-    }
-}
-
-fn files_of_models(config: &Config, data: &Path) -> Vec<Check> {
-    let folders = model_folders(config, data);
-    let check = |wanted: ModelRequirement| {
-        let status = wanted.status(&folders);
-        match status.state {
-            ModelState::Ready => Check::new(wanted.job, CheckVerdict::Ok, status.detail),
-            _ => Check::note(wanted.job, status.detail).with_fetch_commands(status.fetch_commands),
-        }
-    };
-    [RERANKER, SILERO, MOONSHINE, HIBARI, KOKORO, PP_OCR, VIT]
-        .map(check)
-        .into()
 }
 
 fn port(name: &str, listen: SocketAddr, flag: &str, running: bool) -> Check {

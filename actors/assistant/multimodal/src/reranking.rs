@@ -15,7 +15,7 @@ use super::network::ANY;
 use super::network::bert::BertConfig;
 use super::network::published::PublishedModel;
 use super::onnx::{ModelError, guarded, load};
-use super::pool::{Model, ModelPool, PooledModel, Runner};
+use super::pool::{JobRunner, Model, ModelPool, PooledModel};
 use super::worker::{IsWanted, Priority, WorkError};
 
 /// Timeout for loading the model. Questions wait for the model that long.
@@ -36,7 +36,7 @@ impl Model for CrossEncoder {
     type Input = Arc<(String, Vec<String>)>;
     type Output = Vec<f32>;
 
-    async fn answer(runner: &Runner<'_, Self>, input: Self::Input) -> Result<Vec<f32>, WorkError> {
+    async fn answer(runner: &JobRunner<'_, Self>, input: Self::Input) -> Result<Vec<f32>, WorkError> {
         runner
             .run(move |model, is_wanted| model.judge_while_wanted(&input.0, &input.1, is_wanted))
             .await

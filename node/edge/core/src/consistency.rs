@@ -16,7 +16,7 @@ use crate::EdgeState;
 use crate::rules::{RouteAccess, access_of};
 
 /// Routes whose `POST` waits for no other node.
-const POSTS_WITHOUT_WAIT: [&str; 22] = [
+const POSTS_WITHOUT_WAIT: [&str; 23] = [
     // calls and turns
     "/api/v1/servers/{name}/tools/{tool}/call",
     "/api/v1/servers/{name}/resources/read",
@@ -41,6 +41,7 @@ const POSTS_WITHOUT_WAIT: [&str; 22] = [
     "/api/v1/actors/{id}/{command}",
     "/api/v1/cluster/compactions",
     "/api/v1/cluster/models",
+    "/api/v1/cluster/models/{name}/requests",
     "/api/v1/models/{name}/fetch",
 ];
 /// Browsers return from a login with `GET`.

@@ -23,6 +23,10 @@ async fn actor_of(api: &Api, node: &str, model: &str) -> Value {
 
 fn steps_of_models<'a>(spans: &'a Value, nodes: &mut Vec<&'a Value>) {
     for span in spans.as_array().unwrap() {
+        assert_ne!(
+            span["message"], "shown",
+            "a model's answer has waited for all nodes"
+        );
         nodes.extend((span["actor"] == "node/models/moonshine-tiny-en").then_some(&span["node"]));
         steps_of_models(&span["children"], nodes);
     }
@@ -55,6 +59,12 @@ async fn distant_nodes_hear_speak_read_and_search_with_the_models_of_one() {
         (1..frames).contains(&detections),
         "{detections} requests for {frames} frames"
     );
+    let checks = cluster.nodes[1].cli(&["doctor"]).await.stdout;
+    let line = checks
+        .lines()
+        .find(|line| line.contains("speech to text"))
+        .unwrap();
+    assert!(line.contains("another node has the model"), "{checks}");
     let traces = apis[1].get("/api/v1/traces").await.ok();
     let heard = traces["items"]
         .as_array()

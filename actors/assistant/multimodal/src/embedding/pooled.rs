@@ -9,7 +9,7 @@ use futures::{StreamExt, TryStreamExt, stream};
 use super::model::{BATCH_TEXTS_MAX, EmbeddingModel, OwnModel};
 use super::vector::Vector;
 use super::{EmbedError, EmbeddingBackend, EmbeddingPurpose};
-use crate::pool::{Model, PooledModel, Runner};
+use crate::pool::{JobRunner, Model, PooledModel};
 use crate::worker::{Priority, WorkError};
 
 /// How many numbers a vector has.
@@ -22,7 +22,7 @@ impl Model for EmbeddingModel {
     const IDLE_MAX: Duration = Duration::MAX;
     const IS_BACKGROUND: bool = true;
 
-    async fn answer(runner: &Runner<'_, Self>, texts: Self::Input) -> Result<Vec<Vector>, WorkError> {
+    async fn answer(runner: &JobRunner<'_, Self>, texts: Self::Input) -> Result<Vec<Vector>, WorkError> {
         let mut vectors = Vec::with_capacity(texts.len());
         while vectors.len() < texts.len() {
             let texts = Arc::clone(&texts);

@@ -13,7 +13,7 @@ use troupe_runtime::{
 };
 
 use super::model::AnyModel;
-use super::{ModelPeers, ModelPool, NodeParts, Offers};
+use super::{ModelOffers, ModelPeers, ModelPool, NodeParts};
 use crate::worker::{JOBS_WAITING_MAX, ModelMessage};
 
 /// The folders are polled, because the files may come from another process: a command, a node that shares the folder, or a copy by hand.
@@ -55,7 +55,7 @@ impl ModelPool {
         let searching = blocking(move || {
             let mut models = pool.models();
             models.retain(|model| model.requirement().find(pool.folders()).is_ok());
-            Offers::from_iter(
+            ModelOffers::from_iter(
                 models
                     .iter()
                     .map(|model| (model.requirement().folder.to_owned(), model.offer())),
@@ -69,7 +69,7 @@ impl ModelPool {
         }
     }
 
-    fn publish(&self, offers: Offers) {
+    fn publish(&self, offers: ModelOffers) {
         self.0
             .own_offers
             .send_if_modified(|own| std::mem::replace(own, offers) != *own);

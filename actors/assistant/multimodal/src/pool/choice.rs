@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use troupe_protocol::id::NodeId;
 
-use super::wire::Offer;
+use super::wire::ModelOffer;
 use crate::worker::Priority;
 
 /// Another node must be so much sooner than this one, besides the round trip.
@@ -15,17 +15,17 @@ const MARGIN: Duration = Duration::from_millis(10);
 
 /// A node with the model.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Candidate {
+pub(super) struct CandidateNode {
     /// `None` for this node.
     pub node: Option<NodeId>,
-    pub offer: Offer,
+    pub offer: ModelOffer,
     pub round_trip: Duration,
     /// Whether it has lately failed to respond.
     pub is_silent: bool,
 }
 
 /// The soonest first. Equal ones keep their order.
-pub(super) fn sort(candidates: &mut [Candidate], priority: Priority) {
+pub(super) fn sort(candidates: &mut [CandidateNode], priority: Priority) {
     let job_ms = candidates.iter().map(|candidate| candidate.offer.job_ms).max();
     let job_time = Duration::from_millis(job_ms.unwrap_or_default().max(1).into());
     candidates.sort_by_key(|candidate| {
@@ -55,7 +55,7 @@ mod tests {
 
     #[test]
     fn a_node_uses_its_own_model_unless_another_is_clearly_sooner() {
-        let offer = |live_requests, batch_requests, job_ms| Offer {
+        let offer = |live_requests, batch_requests, job_ms| ModelOffer {
             live_requests,
             batch_requests,
             job_ms,
@@ -66,7 +66,7 @@ mod tests {
         for (own, other, round_trip_ms, priority, stays) in [
             (idle, idle, 0, Priority::Live, true),
             (
-                Offer {
+                ModelOffer {
                     is_loaded: false,
                     ..idle
                 },
@@ -79,7 +79,7 @@ mod tests {
             (offer(1, 0, 100), idle, 150, Priority::Live, true),
             (
                 offer(1, 0, 100),
-                Offer {
+                ModelOffer {
                     is_loaded: false,
                     ..idle
                 },
@@ -89,7 +89,7 @@ mod tests {
             ),
             (
                 offer(2, 0, 100),
-                Offer {
+                ModelOffer {
                     is_loaded: false,
                     ..idle
                 },
@@ -101,7 +101,7 @@ mod tests {
             (offer(0, 9, 100), offer(1, 0, 100), 0, Priority::Live, true),
             (offer(0, 9, 100), offer(1, 0, 100), 0, Priority::Batch, false),
             (
-                Offer {
+                ModelOffer {
                     is_broken: true,
                     ..idle
                 },
@@ -111,7 +111,7 @@ mod tests {
                 false,
             ),
         ] {
-            let candidate = |node, offer, round_trip_ms| Candidate {
+            let candidate = |node, offer, round_trip_ms| CandidateNode {
                 node,
                 offer,
                 round_trip: Duration::from_millis(round_trip_ms),

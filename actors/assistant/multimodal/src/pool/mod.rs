@@ -28,8 +28,8 @@ use troupe_runtime::{ActorPath, System};
 use crate::files::ModelRequirement;
 use crate::worker::WorkError;
 use model::AnyModel;
-pub(crate) use model::{Model, PooledModel, Runner};
-pub use wire::{Offer, Offers};
+pub(crate) use model::{JobRunner, Model, PooledModel};
+pub use wire::{ModelOffer, ModelOffers};
 
 /// How long after its start a node waits to learn of the others' models.
 const OFFERS_TIMEOUT: Duration = Duration::from_secs(3);
@@ -66,7 +66,7 @@ struct PoolState {
     models: Mutex<BTreeMap<&'static str, Arc<dyn AnyModel>>>,
     /// Absent outside a node.
     node: OnceLock<NodeParts>,
-    own_offers: watch::Sender<Offers>,
+    own_offers: watch::Sender<ModelOffers>,
     others: Mutex<BTreeMap<NodeId, OtherNode>>,
     /// Notified when a node gains or loses a model.
     supply: watch::Sender<()>,
@@ -86,7 +86,7 @@ struct NodeParts {
 #[derive(Default)]
 struct OtherNode {
     /// Kept while it is down, to say what is missing.
-    offers: Offers,
+    offers: ModelOffers,
     is_down: bool,
     /// When it last failed to respond.
     failed_at: Option<Instant>,
@@ -122,7 +122,7 @@ impl ModelPool {
     }
 
     /// The models that this node has, with their load.
-    pub fn own_offers(&self) -> watch::Receiver<Offers> {
+    pub fn own_offers(&self) -> watch::Receiver<ModelOffers> {
         self.0.own_offers.subscribe()
     }
 
@@ -132,7 +132,7 @@ impl ModelPool {
     }
 
     /// Another node has published its offers.
-    pub fn heard(&self, node: NodeId, offers: Offers) {
+    pub fn heard(&self, node: NodeId, offers: ModelOffers) {
         let mut others = self.0.others.lock();
         let is_new = !others.contains_key(&node);
         let other = others.entry(node).or_default();

@@ -13,9 +13,9 @@ use troupe_protocol::routing::{ModelState, ModelStatus};
 use troupe_protocol::trace::Outcome;
 use troupe_runtime::{Mailbox, trace};
 
-use super::choice::{self, Candidate};
+use super::choice::{self, CandidateNode};
 use super::wire::{self, Refusal};
-use super::{ModelPool, Offer};
+use super::{ModelOffer, ModelPool};
 use crate::files::{InstalledModel, MissingFiles, ModelRequirement};
 use crate::onnx::ModelError;
 use crate::worker::{IDLE_MAX, ModelMessage, ModelWorker, Priority, WorkError, WorkerStatus};
@@ -39,19 +39,19 @@ pub(crate) trait Model: Sized + 'static {
     const IS_BACKGROUND: bool = false;
 
     fn answer(
-        runner: &Runner<'_, Self>,
+        runner: &JobRunner<'_, Self>,
         input: Self::Input,
     ) -> impl Future<Output = Result<Self::Output, WorkError>> + Send;
 }
 
 /// Runs the jobs of one request on this node.
-pub(crate) struct Runner<'a, M> {
+pub(crate) struct JobRunner<'a, M> {
     worker: &'a ModelWorker<M>,
     pool: &'a ModelPool,
     pub priority: Priority,
 }
 
-impl<M: Model> Runner<'_, M> {
+impl<M: Model> JobRunner<'_, M> {
     /// The job can check whether the caller still waits, and end early.
     pub async fn run<T: Send + 'static>(
         &self,
@@ -69,7 +69,7 @@ impl<M: Model> Runner<'_, M> {
 pub(super) trait AnyModel: Send + Sync {
     fn requirement(&self) -> ModelRequirement;
     fn status(&self) -> WorkerStatus;
-    fn offer(&self) -> Offer;
+    fn offer(&self) -> ModelOffer;
     fn report_to(&self, actor: Mailbox<ModelMessage>);
     fn restart(&self);
     fn load(&self, within: Duration) -> BoxFuture<'_, Result<(), WorkError>>;
@@ -113,7 +113,7 @@ impl<M: Model> LocalModel<M> {
             pool.0.urgent_requests.send_modify(|requests| *requests -= urgent);
             pool.0.load.send_replace(());
         });
-        let runner = Runner {
+        let runner = JobRunner {
             worker: &self.worker,
             pool,
             priority,
@@ -151,9 +151,9 @@ impl<M: Model> AnyModel for LocalModel<M> {
         self.worker.status()
     }
 
-    fn offer(&self) -> Offer {
+    fn offer(&self) -> ModelOffer {
         let status = self.worker.status();
-        Offer {
+        ModelOffer {
             live_requests: self.live_requests.load(Ordering::Relaxed),
             batch_requests: self.batch_requests.load(Ordering::Relaxed),
             // Rounded, so that not every job changes the offer.
@@ -293,7 +293,7 @@ impl<M: Model> PooledModel<M> {
     /// When the model fails on this input; otherwise the failure of the last node.
     pub async fn run(&self, input: M::Input, priority: Priority) -> Result<M::Output, WorkError> {
         let mut failure = None;
-        for Candidate { node, .. } in self.candidates(priority) {
+        for CandidateNode { node, .. } in self.candidates(priority) {
             let answer = match node {
                 None => self.local.answer(&self.pool, input.clone(), priority).await,
                 Some(node) => self.run_at(node, &input, priority).await,
@@ -308,11 +308,11 @@ impl<M: Model> PooledModel<M> {
         Err(failure.unwrap_or(WorkError::Overloaded(self.worker().name())))
     }
 
-    fn candidates(&self, priority: Priority) -> Vec<Candidate> {
+    fn candidates(&self, priority: Priority) -> Vec<CandidateNode> {
         let name = self.local.wanted.folder;
         let mut candidates = Vec::new();
         if self.worker().status().is_loaded || self.find_here().is_ok() {
-            candidates.push(Candidate {
+            candidates.push(CandidateNode {
                 node: None,
                 offer: self.local.offer(),
                 round_trip: Duration::ZERO,
@@ -339,7 +339,7 @@ impl<M: Model> PooledModel<M> {
                 Priority::Live => offer.live_requests += unreported,
                 Priority::Batch => offer.batch_requests += unreported,
             }
-            candidates.push(Candidate {
+            candidates.push(CandidateNode {
                 node: Some(*node),
                 offer,
                 round_trip: parts.peers.round_trip_to(*node),

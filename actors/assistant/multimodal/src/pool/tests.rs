@@ -19,7 +19,7 @@ impl Model for Doubler {
     type Input = u32;
     type Output = u32;
 
-    async fn answer(runner: &Runner<'_, Self>, input: u32) -> Result<u32, WorkError> {
+    async fn answer(runner: &JobRunner<'_, Self>, input: u32) -> Result<u32, WorkError> {
         let job = move |model: &mut Self, _: &dyn Fn() -> bool| {
             model.0.fetch_add(1, Ordering::SeqCst);
             assert_ne!(input, 13, "as asked");

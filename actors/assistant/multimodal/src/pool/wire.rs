@@ -11,12 +11,12 @@ use crate::onnx::ModelError;
 use crate::worker::WorkError;
 
 /// The installed models of a node, by name.
-pub type Offers = BTreeMap<String, Offer>;
+pub type ModelOffers = BTreeMap<String, ModelOffer>;
 
 /// The state of an installed model.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Offer {
+pub struct ModelOffer {
     /// Running and waiting requests of each priority.
     pub live_requests: u32,
     pub batch_requests: u32,

@@ -10,7 +10,7 @@ use super::kokoro::Voice;
 use super::language::Language;
 use super::sound::decode::decode_at;
 use super::sound::{HEARD_HZ, SPOKEN_HZ, pcm};
-use super::{Priority, Recording, SECONDS_MAX, Speak, SpeechError, Transcribe, Transcript};
+use super::{Priority, SECONDS_MAX, Speak, SpeechError, SpeechRecording, Transcribe, Transcript};
 use crate::endpoint::usage::EndpointTotals;
 use crate::endpoint::{EndpointAddress, EndpointClient, EndpointError};
 
@@ -75,7 +75,7 @@ impl SpeechEndpoint {
 impl Transcribe for SpeechEndpoint {
     fn transcribe(
         &self,
-        Recording { samples: sound, .. }: Recording,
+        SpeechRecording { samples: sound, .. }: SpeechRecording,
         language: Option<Language>,
         _: Priority,
     ) -> BoxFuture<'_, Result<Transcript, SpeechError>> {

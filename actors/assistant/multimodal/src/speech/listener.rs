@@ -2,7 +2,7 @@
 //!
 //! Sound is buffered while it may belong to an utterance: during speech and the moment before.
 
-use super::Recording;
+use super::SpeechRecording;
 use super::activity::FRAME_SAMPLES;
 use super::sound::HEARD_HZ;
 
@@ -34,7 +34,7 @@ pub enum SpeechEvent {
         /// When, from the beginning of all sound.
         at_ms: u64,
         /// The sound, with what belongs to it.
-        sound: Recording,
+        sound: SpeechRecording,
     },
 }
 
@@ -137,7 +137,7 @@ impl UtteranceDetector {
         self.speaks = false;
         let probabilities = std::mem::take(&mut self.probabilities);
         let is_judged = probabilities.len() == self.frames_buffered();
-        let sound = Recording {
+        let sound = SpeechRecording {
             samples: std::mem::take(&mut self.buffer).into(),
             speech_probabilities: is_judged.then_some(probabilities),
         };

@@ -72,14 +72,14 @@ pub struct SaidPart {
 
 /// Sound that is to be written down.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Recording {
+pub struct SpeechRecording {
     /// Of one channel, at [`HEARD_HZ`](sound::HEARD_HZ).
     pub samples: Arc<[f32]>,
     /// How likely each frame is speech, if voice detection has judged all of them.
     speech_probabilities: Option<Vec<f32>>,
 }
 
-impl From<Vec<f32>> for Recording {
+impl From<Vec<f32>> for SpeechRecording {
     fn from(samples: Vec<f32>) -> Self {
         Self {
             samples: samples.into(),
@@ -93,7 +93,7 @@ pub trait Transcribe: Send + Sync {
     /// What is said in this sound, in this language; in any, where none is stated.
     fn transcribe(
         &self,
-        recording: Recording,
+        recording: SpeechRecording,
         language: Option<Language>,
         priority: Priority,
     ) -> BoxFuture<'_, Result<Transcript, SpeechError>>;
@@ -237,7 +237,7 @@ impl Speech {
     /// When no model is available.
     pub async fn transcribe(
         &self,
-        recording: Recording,
+        recording: SpeechRecording,
         spoken: LanguageHint,
         priority: Priority,
     ) -> Result<Transcript, SpeechError> {

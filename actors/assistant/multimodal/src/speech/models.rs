@@ -13,9 +13,9 @@ use super::moonshine::Moonshine;
 use super::sound::HEARD_HZ;
 use super::sound::samples::PackedSamples;
 use super::whisper::{DecodedSpeech, Whisper};
-use super::{Priority, Recording, SaidPart, Speak, SpeechError, Transcribe, Transcript, pauses};
+use super::{Priority, SaidPart, Speak, SpeechError, SpeechRecording, Transcribe, Transcript, pauses};
 use crate::files::{HIBARI, KOKORO, MOONSHINE, ModelRequirement, SILERO, WHISPER};
-use crate::pool::{Model, ModelPool, PooledModel, Runner};
+use crate::pool::{JobRunner, Model, ModelPool, PooledModel};
 use crate::worker::WorkError;
 
 /// Samples in which speech is looked for at a time: 16 s.
@@ -31,7 +31,7 @@ impl Model for VoiceDetector {
     const IS_URGENT: bool = false;
 
     async fn answer(
-        runner: &Runner<'_, Self>,
+        runner: &JobRunner<'_, Self>,
         (mut memory, PackedSamples(samples)): Self::Input,
     ) -> Result<Self::Output, WorkError> {
         runner
@@ -44,7 +44,7 @@ impl Model for Moonshine {
     type Input = PackedSamples;
     type Output = String;
 
-    async fn answer(runner: &Runner<'_, Self>, samples: Self::Input) -> Result<String, WorkError> {
+    async fn answer(runner: &JobRunner<'_, Self>, samples: Self::Input) -> Result<String, WorkError> {
         runner.run(move |model, _| model.write_down(&samples.0)).await
     }
 }
@@ -54,7 +54,7 @@ impl Model for Whisper {
     type Output = DecodedSpeech;
 
     async fn answer(
-        runner: &Runner<'_, Self>,
+        runner: &JobRunner<'_, Self>,
         (PackedSamples(samples), language): Self::Input,
     ) -> Result<DecodedSpeech, WorkError> {
         runner
@@ -69,7 +69,7 @@ impl Model for Hibari {
     type Output = PackedSamples;
 
     async fn answer(
-        runner: &Runner<'_, Self>,
+        runner: &JobRunner<'_, Self>,
         (sentence, speed): Self::Input,
     ) -> Result<PackedSamples, WorkError> {
         let said = runner.run(move |model, _| model.say(&sentence, speed));
@@ -82,7 +82,7 @@ impl Model for Kokoro {
     type Output = PackedSamples;
 
     async fn answer(
-        runner: &Runner<'_, Self>,
+        runner: &JobRunner<'_, Self>,
         (sentence, voice, speed): Self::Input,
     ) -> Result<PackedSamples, WorkError> {
         let said = runner.run(move |model, _| model.say(&sentence, voice, speed));
@@ -184,7 +184,7 @@ impl SpeechModels {
 
     async fn listen(
         &self,
-        recording: Recording,
+        recording: SpeechRecording,
         stated: Option<Language>,
         priority: Priority,
     ) -> Result<Transcript, SpeechError> {
@@ -261,7 +261,7 @@ impl SpeechModels {
 impl Transcribe for SpeechModels {
     fn transcribe(
         &self,
-        recording: Recording,
+        recording: SpeechRecording,
         language: Option<Language>,
         priority: Priority,
     ) -> BoxFuture<'_, Result<Transcript, SpeechError>> {

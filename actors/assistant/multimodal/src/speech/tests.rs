@@ -193,7 +193,7 @@ async fn speech_is_transcribed_while_it_continues() {
         listener::SpeechEvent::Stopped { sound, .. } => Some(sound.clone()),
         listener::SpeechEvent::Started { .. } => None,
     });
-    let utterances: Vec<Recording> = stopped.collect();
+    let utterances: Vec<SpeechRecording> = stopped.collect();
     assert!(started == utterances.len() && started > 0, "{started}");
     let mut text = String::new();
     for utterance in utterances {

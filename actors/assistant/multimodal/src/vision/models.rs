@@ -13,7 +13,7 @@ use super::classifier::{Classification, Classifier};
 use super::ppocr::PpOcr;
 use super::{Line, PICTURES_AT_ONCE_MAX, Priority, decode, order};
 use crate::onnx::ModelError;
-use crate::pool::{Model, Runner};
+use crate::pool::{JobRunner, Model};
 use crate::worker::WorkError;
 
 /// Lines that are read at a time.
@@ -82,7 +82,7 @@ impl Model for PpOcr {
     /// In reading order.
     type Output = Vec<Line>;
 
-    async fn answer(runner: &Runner<'_, Self>, picture: Picture) -> Result<Vec<Line>, WorkError> {
+    async fn answer(runner: &JobRunner<'_, Self>, picture: Picture) -> Result<Vec<Line>, WorkError> {
         let (picture, _turn) = picture.open(runner.priority).await?;
         let own = Arc::clone(&picture);
         let places = runner.run(move |model, _| model.find(&own)).await?;
@@ -112,7 +112,7 @@ impl Model for Classifier {
     type Input = Picture;
     type Output = Classification;
 
-    async fn answer(runner: &Runner<'_, Self>, picture: Picture) -> Result<Classification, WorkError> {
+    async fn answer(runner: &JobRunner<'_, Self>, picture: Picture) -> Result<Classification, WorkError> {
         let (picture, _turn) = picture.open(runner.priority).await?;
         runner.run(move |model, _| model.guess(&picture)).await
     }

@@ -12,7 +12,7 @@ use troupe_edge::Caller;
 use troupe_edge::body::BodyPermit;
 use troupe_edge::state::LiveClient;
 use troupe_multimodal::speech::listener::SpeechEvent;
-use troupe_multimodal::speech::{Priority, Recording, SpeechError, Transcript};
+use troupe_multimodal::speech::{Priority, SpeechError, SpeechRecording, Transcript};
 use troupe_protocol::{
     conversation::ConversationEvent,
     error::Code,
@@ -330,7 +330,7 @@ impl RealtimeClient {
     }
 
     /// Commits the recorded audio as a message.
-    fn commit(&mut self, sound: Recording, wants_answer: bool) -> HandlerResult<Vec<EventBody>> {
+    fn commit(&mut self, sound: SpeechRecording, wants_answer: bool) -> HandlerResult<Vec<EventBody>> {
         let previous_item_id = self.talk.last_id();
         let item_id = std::mem::replace(&mut self.next_item, new_id("item"));
         let listened = self.listen_to(item_id.clone(), sound, wants_answer)?;
@@ -345,7 +345,7 @@ impl RealtimeClient {
     fn listen_to(
         &mut self,
         item_id: String,
-        sound: Recording,
+        sound: SpeechRecording,
         wants_answer: bool,
     ) -> HandlerResult<Vec<EventBody>> {
         if self.understanding.len() >= UTTERANCES_MAX {
