@@ -195,6 +195,10 @@ pub struct ServerPatch {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schema(value_type = BTreeMap<String, Option<String>>)]
     pub env: BTreeMap<String, Option<ClearText>>,
+    /// Values of secrets that the changed server refers to and that are not set. They are stored together with the change.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schema(value_type = BTreeMap<String, String>)]
+    pub missing_secrets: BTreeMap<crate::access::SecretName, ClearText>,
     /// Labels of the server. Replaces all labels.
     pub labels: Option<Vec<String>>,
     /// Owner of the server.

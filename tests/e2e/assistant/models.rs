@@ -1,8 +1,8 @@
 //! Several language models: the list, the choice, the fallback, and tokens and cost with their limits.
 
-use reqwest::StatusCode;
+use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
-use troupe_tests::api::Api;
+use troupe_tests::api::{Answer, Api};
 use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::stage::Stage;
 use troupe_tests::{ClusterOptions, Node, cli, eventually};
@@ -339,4 +339,22 @@ async fn a_group_shares_a_budget_on_all_nodes_also_after_the_loss_of_one() {
         assert_answered(&ask(&api, "small").await, "small");
         assert_answered(&ask(&node.api, LARGE).await, LARGE);
     }
+}
+
+#[tokio::test]
+async fn an_edit_of_a_model_undoes_no_other_one() {
+    let node = Node::start().await;
+    let models = Models::connect(&node).await;
+    let edit = async |seen: &Answer, context: u32| {
+        let request = node.api.request(Method::POST, "/api/v1/language-models");
+        let body = json!({ "url": models.small.model_url, "name": "small", "context_override": context });
+        Answer::of(request.header("if-match", &seen.headers["etag"]).json(&body)).await
+    };
+    let stale = node.api.get("/api/v1/language-models/small").await;
+    edit(&stale, 8_000).await.ok();
+    edit(&stale, 9_000).await.problem(412, "T1021");
+    let present = node.api.get("/api/v1/language-models/small").await;
+    assert_eq!(present.json()["context_override"], 8_000);
+    edit(&present, 9_000).await.ok();
+    assert_eq!(node.api.get("/api/v1/language-models/none").await.status, 404);
 }

@@ -12,14 +12,14 @@ export type EntryChoice = { name: string; catalog: string; version?: string; via
 /** An empty search lists the built-in entries first, and this many results include all of them. */
 const BUILTIN_ENTRIES_MAX = 100;
 
-const entryPath = ({ name, ...query }: EntryChoice, tail = "") => withQuery(path`/catalog-entries/${name}` + tail, query);
+const entryPath = ({ name, ...query }: EntryChoice & { share?: string }, tail = "") => withQuery(path`/catalog-entries/${name}` + tail, query);
 
 export const catalogs = {
   list: (options?: CallOptions) => get<Catalog[]>("/catalogs", undefined, options),
   refresh: (name: string) => post<Catalog>(path`/catalogs/${name}/refresh`),
   search: (search: string, cursor: string, options?: CallOptions) => get<Page<CatalogEntry>>("/catalog-entries", { search, cursor, limit: 30 }, options),
   entry: (choice: EntryChoice, options?: CallOptions) => get<CatalogEntryDetail>(entryPath(choice), undefined, options),
-  install: (choice: EntryChoice, install: Install) => post<ServerDetail>(entryPath(choice, "/install"), install),
+  install: (choice: EntryChoice, install: Install, callers: string[] = []) => post<ServerDetail>(entryPath({ ...choice, share: callers.join() }, "/install"), install),
   request: (choice: EntryChoice, reason: string) => post<InstallRequest>(entryPath(choice, "/requests"), { reason }),
   reject: (choice: EntryChoice) => del<void>(entryPath(choice, "/requests")),
   requests: (options?: CallOptions) => get<Page<InstallRequest>>("/catalog-requests", undefined, options),

@@ -1,6 +1,6 @@
 // The API of servers and secrets: paths and types in one place.
 import { here } from "./address";
-import { type CallOptions, get, path, post } from "./api";
+import { type CallOptions, get, path, post, withQuery } from "./api";
 import { type ChangeRequest, write } from "./changes/write";
 import type { McpResource, Prompt, Tool } from "./mcp";
 import type { CallToolResponse, Era, FormerDefinition, HealthHistory, LogLine, McpGeneration, ServerLoginStarted, ServerLoginState, NewServer, Page, ServerDetail, SecretInfo, ServerMove, ServerPatch, ServerPlacement, ServerSummary, Sharing, StartProgress, StartStep, TestReport } from "./types";
@@ -18,7 +18,7 @@ export function checkedPatch(name: string, body: ServerPatch): ChangeRequest {
 export const registry = {
   list: (query: ServerListQuery, options?: CallOptions) => get<Page<ServerSummary>>("/servers", query, options),
   detail: (name: string, options?: CallOptions) => get<ServerDetail>(path`/servers/${name}`, undefined, options),
-  add: (server: NewServer) => post<ServerDetail>("/servers", server),
+  add: (server: NewServer, callers: string[]) => post<ServerDetail>(withQuery("/servers", { share: callers.join() }), server),
   former: (name: string, options?: CallOptions) => get<FormerDefinition | null>(path`/servers/${name}/former`, undefined, options),
   move: (name: string, move: ServerMove) => post<ServerPlacement>(path`/servers/${name}/move`, move),
   test: (server: NewServer, options?: CallOptions) => post<TestReport>("/servers/test", server, options),

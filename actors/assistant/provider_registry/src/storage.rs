@@ -19,6 +19,13 @@ impl LanguageModelHandle {
         Ok(self.guarded_list()?.0)
     }
 
+    /// The key of the model with this name, and its record.
+    pub fn stored_model(&self, name: &str) -> Option<(String, serde_json::Value)> {
+        let mut records = self.list().ok()?.records.into_iter();
+        let (key, record) = records.find(|(_, record)| record.name() == name)?;
+        Some((key, serde_json::json!(record)))
+    }
+
     /// The list, and a batch that is written only while the list is unchanged.
     fn guarded_list(&self) -> Result<(ModelList, RecordBatch), StoreError> {
         let models = tree(&self.parts.store);

@@ -17,7 +17,7 @@ use troupe_protocol::server::catalog::{CatalogEntryDetail, CatalogEntryQuery, In
 use troupe_protocol::server::{Audience, ClearText, Sandbox, ServerEntry, ServerJson, ServerName, Transport};
 use troupe_registry::proposal::{EnteredValues, SandboxLimits};
 use troupe_registry::sandbox_warnings::{about_arguments, about_hosts};
-use troupe_registry::{Installation, RegistryError, recipe, server_data};
+use troupe_registry::{AccompanyingRecords, Installation, RegistryError, recipe, server_data};
 use troupe_runtime::{blocking, clock};
 
 use crate::{CatalogError, Catalogs, PACKAGE_RECIPES};
@@ -193,6 +193,7 @@ impl CatalogInstaller {
         entry: &str,
         query: &CatalogEntryQuery,
         request: &Install,
+        accompanying: AccompanyingRecords,
         by: &Principal,
     ) -> Result<InstalledServer, CatalogError> {
         let found = self.installable(entry, query).await?;
@@ -230,6 +231,7 @@ impl CatalogInstaller {
             &by.name,
         )?;
         installation.operation.libraries.as_of = installation.tested_at();
+        installation.accompanying = accompanying;
         if let Some(folder) = &data_folder {
             tokio::fs::create_dir_all(folder).await.map_err(no_data_folder)?;
         }

@@ -154,7 +154,8 @@ impl RegistryError {
         }
     }
 
-    pub(super) fn store(error: &impl Coded) -> Self {
+    /// The failure of something that is stored with a server.
+    pub fn store(error: &impl Coded) -> Self {
         Self::Store {
             code: error.code(),
             detail: error.to_string(),

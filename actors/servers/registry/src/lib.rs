@@ -75,7 +75,7 @@ pub use process::changed as changed_sandbox;
 pub use record::version::{compare_versions, is_downgrade};
 pub use secrets::SecretSealer;
 pub use setup::RegistryDraft;
-pub use shell::{RegistryActor, child};
+pub use shell::{AccompanyingRecords, RecordsByServer, RegistryActor, child};
 pub use soft_deleted::{DeletionReason, SoftDeleted, SoftDeletedTree};
 pub use state::Installation;
 pub use state::migration::UseSoFar;

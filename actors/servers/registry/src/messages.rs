@@ -18,6 +18,7 @@ use troupe_runtime::{AskError, Deadline, Mailbox, Reply};
 use troupe_store::Store;
 
 pub use self::sharing::SharingFacts;
+use crate::AccompanyingRecords;
 use crate::data_path::{CommandFiles, DataPaths};
 use crate::error::RegistryError;
 use crate::import::ImportContext;
@@ -58,6 +59,7 @@ pub enum RegistryMessage {
     Register {
         new: Box<NewServer>,
         owner: String,
+        accompanying: AccompanyingRecords,
         /// Where the entry goes.
         reply: RegistryReply<Arc<ServerEntry>>,
     },
@@ -270,10 +272,28 @@ impl RegistryHandle {
     /// # Errors
     /// When the name is taken or no slug, a field is wrong, or the entry or its secrets cannot be stored.
     pub async fn register(&self, new: NewServer, by: &Principal) -> Result<Arc<ServerEntry>, RegistryError> {
+        self.register_with(new, AccompanyingRecords::default(), by).await
+    }
+
+    /// As [`Self::register`], in one write with further records.
+    ///
+    /// # Errors
+    /// As there, and those of `accompanying`.
+    pub async fn register_with(
+        &self,
+        new: NewServer,
+        accompanying: AccompanyingRecords,
+        by: &Principal,
+    ) -> Result<Arc<ServerEntry>, RegistryError> {
         let new = Box::new(new);
         let owner = by.name.clone();
         self.ask(
-            |reply| RegistryMessage::Register { new, owner, reply },
+            |reply| RegistryMessage::Register {
+                new,
+                owner,
+                accompanying,
+                reply,
+            },
             CHANGE_TIMEOUT,
         )
         .await

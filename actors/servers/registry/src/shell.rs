@@ -1,5 +1,6 @@
 //! The registry's actor: performs what [`super::state`] decides.
 
+mod accompanying;
 mod importing;
 mod registration;
 mod take_back;
@@ -17,10 +18,11 @@ use troupe_protocol::server::{ClearText, NewServer, ServerEntry, ServerName, Ser
 use troupe_runtime::clock;
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, System};
 use troupe_store::replicated::nudge;
-use troupe_store::{RecordBatch, Store, StoreError, WriteError, retry_on_conflict};
+use troupe_store::{Store, StoreError, WriteError, retry_on_conflict};
 
+pub use self::accompanying::{AccompanyingRecords, RecordsByServer};
 pub(super) use self::registration::registration_of;
-use self::registration::{Secrets, split};
+use self::registration::{Secrets, missing_secrets, split};
 use crate::data_path::DataPaths;
 use crate::dependents::DependentRecords;
 use crate::draft::{self, seal};
@@ -98,7 +100,12 @@ impl Actor for RegistryActor {
 
     async fn handle(&mut self, message: RegistryMessage, _: &Context<Self>) -> Result<(), ActorError> {
         match message {
-            RegistryMessage::Register { new, owner, reply } => reply.send(self.register(*new, owner).await),
+            RegistryMessage::Register {
+                new,
+                owner,
+                accompanying,
+                reply,
+            } => reply.send(self.register(*new, owner, &accompanying).await),
             RegistryMessage::Install { installation, reply } => reply.send(self.install(&installation).await),
             RegistryMessage::Update { name, patch, reply } => reply.send(self.update(&name, *patch).await),
             RegistryMessage::CheckUpdate { name, patch, reply } => {
@@ -171,6 +178,17 @@ pub(super) fn digest_of(record: &ServerRecord) -> Option<String> {
 struct PlannedChange {
     change: RegistryChange,
     secrets: Secrets,
+    records: RecordsByServer,
+}
+
+impl From<RegistryChange> for PlannedChange {
+    fn from(change: RegistryChange) -> Self {
+        Self {
+            change,
+            secrets: Vec::new(),
+            records: Vec::new(),
+        }
+    }
 }
 
 fn plan_update(
@@ -181,14 +199,24 @@ fn plan_update(
 ) -> Result<PlannedChange, RegistryError> {
     let record = state.get(name)?;
     let draft = draft::patched_transport(name, record.operation.transport.as_ref(), patch)?;
-    let (transport, secrets) = split(name, draft, Some(record.revision + 1))?;
+    let (transport, mut secrets) = split(name, draft, Some(record.revision + 1))?;
     seal::check_references(transport.as_ref(), sealer)?;
+    let in_use = transport.as_ref().or(record.operation.transport.as_ref());
+    secrets.extend(missing_secrets(patch, in_use, sealer)?);
     let change = state.update(name, patch, transport, clock::now())?;
-    Ok(PlannedChange { change, secrets })
+    Ok(PlannedChange {
+        secrets,
+        ..change.into()
+    })
 }
 
 impl RegistryActor {
-    async fn register(&mut self, new: NewServer, owner: String) -> Result<Arc<ServerEntry>, RegistryError> {
+    async fn register(
+        &mut self,
+        new: NewServer,
+        owner: String,
+        accompanying: &AccompanyingRecords,
+    ) -> Result<Arc<ServerEntry>, RegistryError> {
         let document = draft::description_in(new.openapi.as_ref(), new.grpc.as_ref());
         let is_of_document = document.is_some();
         let (registration, secrets) = registration_of(new, owner, &*self.sealer, |_| {})?;
@@ -197,7 +225,12 @@ impl RegistryActor {
             .change(document.map(|text| (name.clone(), text)), |state| {
                 let change = state.register(registration.clone(), clock::now())?;
                 let secrets = secrets.clone();
-                Ok(PlannedChange { change, secrets })
+                let records = accompanying.of(&change, state)?;
+                Ok(PlannedChange {
+                    change,
+                    secrets,
+                    records,
+                })
             })
             .await;
         if is_of_document {
@@ -243,19 +276,20 @@ impl RegistryActor {
         self.change(None, |state| {
             let change = state.install(installation, clock::now())?;
             let secrets = installation.secrets.clone();
-            Ok(PlannedChange { change, secrets })
+            let records = installation.accompanying.of(&change, state)?;
+            Ok(PlannedChange {
+                change,
+                secrets,
+                records,
+            })
         })
         .await?;
         self.entry(&installation.name)
     }
 
     async fn restart(&mut self, name: &ServerName) -> Result<Arc<ServerEntry>, RegistryError> {
-        self.change(None, |state| {
-            let change = state.restart(name, clock::now())?;
-            let secrets = Vec::new();
-            Ok(PlannedChange { change, secrets })
-        })
-        .await?;
+        self.change(None, |state| Ok(state.restart(name, clock::now())?.into()))
+            .await?;
         self.entry(name)
     }
 
@@ -266,9 +300,7 @@ impl RegistryActor {
         use_so_far: UseSoFar,
     ) -> Result<Arc<ServerEntry>, RegistryError> {
         self.change_for(home, None, |state| {
-            let change = migration::migrate(state.get(name)?, use_so_far, clock::now());
-            let secrets = Vec::new();
-            Ok(PlannedChange { change, secrets })
+            Ok(migration::migrate(state.get(name)?, use_so_far, clock::now()).into())
         })
         .await?;
         self.entry(name)
@@ -279,8 +311,7 @@ impl RegistryActor {
             .change(None, |state| {
                 let mut change = state.remove(name, clock::now())?;
                 change.dropped_secrets.push(seal::login_secret(name)?);
-                let secrets = Vec::new();
-                Ok(PlannedChange { change, secrets })
+                Ok(change.into())
             })
             .await;
         // Its last list of tools is among them.
@@ -330,7 +361,11 @@ impl RegistryActor {
         let mut is_up_to_date = false;
         let written = retry_on_conflict!({
             self.refresh().await?;
-            let PlannedChange { mut change, secrets } = match decide(&self.state) {
+            let PlannedChange {
+                mut change,
+                secrets,
+                mut records,
+            } = match decide(&self.state) {
                 Err(refusal) if refusal.is_of_the_state() && !is_up_to_date => {
                     let linearized = self.storage.linearize().await;
                     linearized.map_err(|error| RegistryError::store(&error))?;
@@ -344,15 +379,12 @@ impl RegistryActor {
             if self.shared.has_older_nodes() {
                 migration::withhold_personal_default(&mut change);
             }
-            let guards = match &document {
-                Some((name, text)) => {
-                    let storage = self.documents.put(name, text).await;
-                    let guards = storage.map_err(|error| RegistryError::store(&error))?;
-                    Some((name.clone(), guards))
-                }
-                None => None,
-            };
-            let parts = self.sealed_parts(&change, secrets, guards).await?;
+            if let Some((name, text)) = &document {
+                let storage = self.documents.put(name, text).await;
+                let guards = storage.map_err(|error| RegistryError::store(&error))?;
+                records.push((name.clone(), guards));
+            }
+            let parts = self.sealed_parts(&change, secrets, records).await?;
             let outcome = self.write(parts).await;
             self.refresh().await?;
             outcome
@@ -379,15 +411,17 @@ impl RegistryActor {
         &self,
         change: &RegistryChange,
         secrets: Secrets,
-        guards: Option<(ServerName, RecordBatch)>,
+        records: RecordsByServer,
     ) -> Result<Vec<ChangePart>, RegistryError> {
         let mut of_servers = DependentRecords::new(&self.storage.aside).follow(&self.state, change)?;
-        if let Some((server, guards)) = guards {
-            of_servers.entry(server).or_default().append(guards);
+        for (server, batch) in records {
+            of_servers.entry(server).or_default().append(batch);
         }
         for (name, text) in secrets {
             let text = SecretString::from(text.expose());
-            let Some(server) = seal::server_of(&name) else {
+            // A secret of no server is one that a changed server has lacked.
+            let changed = || Some(change.puts.first()?.name.clone());
+            let Some(server) = seal::server_of(&name).or_else(changed) else {
                 continue;
             };
             let sealed = self.sealer.seal(name, text).await?;

@@ -544,6 +544,7 @@ pub struct Installation {
     pub secrets: Vec<(SecretName, ClearText)>,
     /// Required inputs without a value. The server must not be saved with any.
     pub missing: Vec<SetupInput>,
+    pub accompanying: crate::AccompanyingRecords,
     pub(super) manifest: ServerJson,
     /// For an upgrade: the revision of the server on which it is based.
     pub(super) replaces_revision: Option<u64>,

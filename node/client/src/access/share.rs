@@ -1,7 +1,7 @@
 //! `--share`, and the hint at it, for the commands that add servers.
 
 use clap::Args;
-use troupe_protocol::access::{AccessRule, NewAccessRule, RuleCaller, RuleEffect, ServerAccess, listed};
+use troupe_protocol::access::{AccessRule, RuleCaller, ServerAccess, listed};
 use troupe_protocol::api::{PAGE_ITEMS_MAX, Page};
 
 use super::callers::CallerList;
@@ -24,7 +24,7 @@ pub struct ShareArgs {
 pub struct ShareWith(Vec<RuleCaller>);
 
 impl ShareArgs {
-    /// Checks the callers, so that a mistake in a name adds no server.
+    /// Checks the callers, before the command asks for anything else.
     pub async fn check(&self, client: &Client) -> Result<ShareWith, CliError> {
         let Some(callers) = &self.share else {
             return Ok(ShareWith(Vec::new()));
@@ -36,21 +36,22 @@ impl ShareArgs {
 }
 
 impl ShareWith {
-    /// Shares these servers, or else prints how to.
-    pub async fn apply(&self, client: &Client, servers: Vec<String>, output: Output) -> Result<(), CliError> {
+    /// For the request that adds the servers.
+    pub fn query(&self) -> Vec<(&'static str, String)> {
+        if self.0.is_empty() {
+            return Vec::new();
+        }
+        let callers = Vec::from_iter(self.0.iter().map(ToString::to_string));
+        vec![("share", callers.join(","))]
+    }
+
+    /// Says with whom these servers are shared, or else how to share them.
+    pub async fn report(&self, client: &Client, servers: Vec<String>, output: Output) {
         if self.0.is_empty() {
             note_unshared(client, servers, output).await;
-            return Ok(());
-        }
-        // A rule for each, so that one server can be taken back alone.
-        for server in &servers {
-            let rule = NewAccessRule::new(RuleEffect::Allow, self.0.clone(), vec![server.clone()]);
-            client.post(&["access", "rules"], &rule).await?;
-        }
-        if !servers.is_empty() {
+        } else if !servers.is_empty() {
             output.note(&format!("shared {} with {}", listed(&servers), listed(&self.0)));
         }
-        Ok(())
     }
 }
 

@@ -488,7 +488,7 @@ async fn add(
     let wait = args.wait;
     let share = args.share.check(client).await?;
     let server = args.into_server(client, readers, output).await?;
-    let detail = client.post(&["servers"], &server).await?;
+    let detail = client.post_with(&["servers"], &share.query(), &server).await?;
     let proposal = detail["proposed_permissions"].clone();
     let ended = start::show_server(client, &name, "registered", detail, wait, output).await;
     let tools = server.tool_timeouts_ms.keys();
@@ -505,7 +505,7 @@ async fn add(
             "{name} stays registered; correct it with `troupe server set {name}`, or run `troupe server remove {name}`"
         ));
     }
-    share.apply(client, vec![name], output).await?;
+    share.report(client, vec![name], output).await;
     ended
 }
 

@@ -161,6 +161,7 @@ pub const RULES: &[RouteRule] = &[
     rule("PATCH", "/api/v1/language-model", ADMIN),
     rule("GET", "/api/v1/language-model/local", ADMIN),
     rule("POST", "/api/v1/language-models", ADMIN),
+    rule("GET", "/api/v1/language-models/{name}", ADMIN),
     rule("DELETE", "/api/v1/language-models/{name}", ADMIN),
     rule("GET", "/api/v1/records", ADMIN),
     rule("GET", "/api/v1/records/{tree}/{key}", ADMIN),

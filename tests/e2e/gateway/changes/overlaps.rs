@@ -7,9 +7,9 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use troupe_edge::rules::RULES;
 use troupe_tests::api::Answer;
-use troupe_tests::{Api, Cluster, Node};
+use troupe_tests::{Api, Cluster, Node, NodeOptions};
 
-use super::{add_shop, add_user, assert_has, printed};
+use super::{REACHING, add_shop, add_user, assert_has, printed};
 
 /// The routes that replace no more than one value, or only what is the caller's own.
 const SINGLE_VALUES: [&str; 12] = [
@@ -320,4 +320,36 @@ async fn two_users_can_both_ask_for_a_key_called_laptop() {
         &["laptop (bob)"],
     );
     assert_eq!(ada.post("/api/v1/keys", &key).await.status, 409);
+}
+
+#[tokio::test]
+async fn a_new_server_is_saved_with_its_rule_or_not_at_all() {
+    let options = NodeOptions::default().environment("TROUPE_CAPACITY_ACCESS_RULES_MAX", "2");
+    let node = options.start().await;
+    let ada = add_user(&node, "ada", "user").await;
+    let command = json!({ "command": "python3", "args": [REACHING] });
+    let shop = json!({ "name": "shop", "command": "python3", "args": [REACHING] });
+    let before = printed(&node, "export").await;
+    let mistyped = node
+        .api
+        .post("/api/v1/servers?share=user:ada,user:bbo", &shop)
+        .await;
+    assert_has(&mistyped.text, &["bbo"]);
+    let three = json!({ "content": { "mcpServers": { "a": command, "b": command, "c": command } } });
+    let too_many = node
+        .api
+        .post("/api/v1/servers/import?share=user:ada", &three)
+        .await;
+    assert_has(&too_many.text, &["limit of 2 access rules"]);
+    assert_eq!(printed(&node, "export").await, before);
+
+    node.api.post("/api/v1/servers?share=user:ada", &shop).await.ok();
+    let one = json!({ "content": { "mcpServers": { "desk": command } } });
+    node.api
+        .post("/api/v1/servers/import?share=user:ada", &one)
+        .await
+        .ok();
+    for server in ["shop", "desk"] {
+        ada.get(&format!("/api/v1/servers/{server}/tools")).await.ok();
+    }
 }

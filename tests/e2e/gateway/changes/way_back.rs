@@ -1,6 +1,6 @@
 //! `troupe server revert`.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use troupe_tests::Node;
 
 use super::{REACHING, add_shop, add_user, assert_has, printed};
@@ -80,4 +80,53 @@ async fn former_definitions_are_for_administrators_and_go_with_the_server() {
     node.add_server("shop", &["python3", REACHING, "--notes"].map(str::to_owned))
         .await;
     assert_eq!(former(&node).await, Value::Null);
+}
+
+#[tokio::test]
+async fn a_deleted_secret_returns_together_with_its_server_or_not_at_all() {
+    let node = Node::start().await;
+    let secret = "/api/v1/secrets/token";
+    node.api.put(secret, &json!({ "value": "first" })).await.ok();
+    add_shop(&node).await;
+    printed(
+        &node,
+        &format!("server set shop -- python3 {REACHING} --token ${{secret:token}}"),
+    )
+    .await;
+    printed(&node, "server set shop --wait 0 -- python3 -m no_such_module").await;
+    printed(&node, "secret remove token").await;
+
+    let mut patch = former(&node).await["patch"].take();
+    patch["missing_secrets"] = json!({ "token": "second" });
+    let mut invalid = patch.clone();
+    invalid["replicas"] = json!(1_000);
+    let refused = node.api.patch("/api/v1/servers/shop", &invalid).await;
+    assert_has(&refused.text, &["replicas"]);
+    assert_eq!(node.api.get(secret).await.status, 404);
+
+    assert_has(
+        &printed(&node, "server revert shop --set token=second").await,
+        &["online"],
+    );
+    node.api.get(secret).await.ok();
+    let replacing = node.api.patch("/api/v1/servers/shop", &patch).await;
+    assert_has(&replacing.text, &["does not lack"]);
+}
+
+#[tokio::test]
+async fn a_forbidden_call_at_a_broken_server_names_the_rule() {
+    let node = Node::start().await;
+    let ada = add_user(&node, "ada", "user").await;
+    printed(
+        &node,
+        "server add shop --wait 0 --share ada -- python3 -m no_such_module",
+    )
+    .await;
+    printed(&node, "access deny user:ada shop --tool write").await;
+    let call = async |tool: &str| {
+        let path = format!("/api/v1/servers/shop/tools/{tool}/call");
+        ada.post(&path, &json!({ "arguments": {} })).await.status
+    };
+    assert_eq!(call("write").await, 403);
+    assert!(call("read").await.is_server_error());
 }

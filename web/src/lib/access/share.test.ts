@@ -1,7 +1,6 @@
 import { expect, it, vi } from "vitest";
 import { checkShare } from "./share";
 
-vi.mock("../toasts.svelte", () => ({}));
 vi.mock("./api", () => {
   const listOf = (...names: string[]) => ({ list: async () => names.map((name) => ({ name })) });
   return { users: listOf("ada", "ci"), groups: listOf("sales"), keys: listOf("ci") };

@@ -1,6 +1,4 @@
-// Sharing the servers that were just added.
-import { write } from "../changes/write";
-import { toasts } from "../toasts.svelte";
+// The callers with whom new servers are shared.
 import { groups, keys, users } from "./api";
 import type { Known } from "./known";
 import { bareNameProblem, callersOf, withPrefixes } from "./rules";
@@ -21,7 +19,7 @@ export function shareProblem(callers: readonly string[], known: Known): string |
   return isAmbiguous ? bareNameProblem([unknown], known) : `No user, group or key is named “${unknown}”. Check the name.`;
 }
 
-/** The callers with their prefixes. Rejects an unknown one, so that a mistake in a name adds no server. */
+/** The callers with their prefixes. Rejects an unknown one in the words of the form. */
 export async function checkShare(names: readonly string[]): Promise<string[]> {
   if (names.length === 0) return [];
   const namesOf = (items: { name: string }[]) => items.map(({ name }) => name);
@@ -31,13 +29,4 @@ export async function checkShare(names: readonly string[]): Promise<string[]> {
   const problem = shareProblem(callers, known);
   if (problem) throw new ShareError(problem);
   return callers;
-}
-
-/** Adds an allow rule for each server. A failure is only reported, because the server exists by now. */
-export async function shareServers(servers: readonly string[], callers: string[]): Promise<void> {
-  if (callers.length === 0) return;
-  for (const server of servers) {
-    const request = { method: "POST", path: "/access/rules", body: { effect: "allow", callers, servers: [server] } } as const;
-    await write({ subject: `server ${server}`, request, preview: false }).catch((problem) => toasts.failed(`${server} is not shared`, problem));
-  }
 }

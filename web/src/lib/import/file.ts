@@ -13,11 +13,11 @@ export function checkImport(source: Import, options?: CallOptions): Promise<Impo
 }
 
 /** Asks first if servers would be replaced. A chosen replacement is checked as by `checkedPatch`. */
-export function importServers(source: Import): Promise<ImportReport> {
+export function importServers(source: Import, callers: string[] = []): Promise<ImportReport> {
   return write<ImportReport>({
     subject: "registry",
     action: "Replace",
-    request: { method: "POST", path: "/servers/import", query: { wait_ms: source.replace ? START_MS_MAX : undefined }, body: source },
+    request: { method: "POST", path: "/servers/import", query: { wait_ms: source.replace ? START_MS_MAX : undefined, share: callers.join() }, body: source },
     preview: async (signal) => replacementsIn(await checkImport(source, { signal })),
   });
 }

@@ -2,7 +2,7 @@
   // An entry of a catalogue: administrators install it, other users request it.
   import { untrack } from "svelte";
   import { push } from "svelte-spa-router";
-  import { checkShare, shareServers } from "$lib/access/share";
+  import { checkShare } from "$lib/access/share";
   import { get, ProblemError } from "$lib/api";
   import { catalogs, type EntryChoice, entered, installsAtOnce } from "$lib/catalog";
   import { serverHref } from "$lib/console/addresses";
@@ -90,8 +90,7 @@
     const shown = { ...choice, version: detail.data?.version, via: setup?.via };
     const corrections = isProcess && { env: recordOf(variables), args: splitArguments(args), ...processChange(process, defaults) };
     const callers = await checkShare(sharedWith);
-    const server = await catalogs.install(shown, { name: name.trim() || undefined, values: entered(values), ...corrections });
-    await shareServers([server.name], callers);
+    const server = await catalogs.install(shown, { name: name.trim() || undefined, values: entered(values), ...corrections }, callers);
     toasts.ok(`${server.name} installed`);
     if (isOpen) await push(`/registry/servers/${encodeURIComponent(server.name)}/tools`);
   }

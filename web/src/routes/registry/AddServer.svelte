@@ -1,7 +1,7 @@
 <script lang="ts">
   import FlaskConical from "@lucide/svelte/icons/flask-conical";
   import { push } from "svelte-spa-router";
-  import { checkShare, shareServers } from "$lib/access/share";
+  import { checkShare } from "$lib/access/share";
   import { refersToAccount, valuesAfter } from "$lib/accounts/entry";
   import { wasAborted } from "$lib/api";
   import { textOf } from "$lib/file-text";
@@ -132,8 +132,7 @@
       const callers = await checkShare(sharedWith);
       if (way === "file") await importAll(callers);
       else {
-        const added = await registry.add(entry());
-        await shareServers([added.name], callers);
+        const added = await registry.add(entry(), callers);
         toasts.ok(`${added.name} added`);
         onadded();
         onclose();
@@ -148,8 +147,7 @@
 
   async function importAll(callers: string[]) {
     preview = null;
-    imported = await importServers({ content, sandbox: process.isSandboxed });
-    await shareServers(imported.names, callers);
+    imported = await importServers({ content, sandbox: process.isSandboxed }, callers);
     onadded();
   }
 
@@ -157,8 +155,7 @@
   async function replace(server: string) {
     const callers = await checkShare(sharedWith);
     const earlier = imported;
-    const later = await importServers({ content, sandbox: process.isSandboxed, replace: [server] });
-    await shareServers(later.names, callers);
+    const later = await importServers({ content, sandbox: process.isSandboxed, replace: [server] }, callers);
     const names = [...new Set([...(earlier?.names ?? []), ...later.names])];
     const updated_names = [...(earlier?.updated_names ?? []), ...(later.updated_names ?? [])];
     imported = { ...later, names, updated_names, skipped_names: later.skipped_names?.filter((name) => !names.includes(name)) };

@@ -34,8 +34,8 @@
     const body = { ...patch } as ServerPatch;
     for (const [name, value] of entered("env")) body.env = { ...body.env, [name]: value };
     for (const [name, value] of entered("header")) body.headers = { ...body.headers, [name]: value };
+    for (const [name, value] of entered("secret")) body.missing_secrets = { ...body.missing_secrets, [name]: value };
     try {
-      for (const [name, value] of entered("secret")) await registry.setSecret(name, value, true);
       await write({ subject: `server ${server}`, action: "Revert", request: checkedPatch(server, body), etag });
     } catch (error) {
       plan.read();

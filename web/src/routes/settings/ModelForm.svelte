@@ -1,8 +1,8 @@
 <script lang="ts">
   // Connects a language model, or changes a connected one. Troupe tests the model first.
   import { untrack } from "svelte";
-  import { get, ProblemError, wasAborted } from "$lib/api";
-  import { write } from "$lib/changes/write";
+  import { get, path, wasAborted } from "$lib/api";
+  import { readFields, write } from "$lib/changes/write";
   import { Resource } from "$lib/resource.svelte";
   import type { ConnectLanguageModel, LanguageModel, LanguageModelStatus, LocalModelServer, ModelApi } from "$lib/types";
   import Managed from "../../components/Managed.svelte";
@@ -55,17 +55,12 @@
     const common = { subject: `model ${before?.name}`, preview: false } as const;
     const request = (body: ConnectLanguageModel) => ({ method: "POST", path: "/language-models", body }) as const;
     if (!before || (wanted.name || wanted.model) !== before.name) return write({ ...common, request: request(wanted), isNew: true });
-    const readStatus = () => get<LanguageModelStatus>("/language-model");
     const saved = await write<ConnectLanguageModel, LanguageModelStatus>({
       ...common,
       loaded: fieldsOf(before),
       // With a key, even an empty one, the form always differs from the stored model, so that saving tests the model again.
       edited: { ...fieldsOf(wanted), api_key: wanted.api_key },
-      async read() {
-        const present = (await readStatus()).models?.find(({ name }) => name === before.name);
-        if (!present) throw new ProblemError(404, `There is no model ${before.name}.`);
-        return { fields: fieldsOf(present) };
-      },
+      read: readFields<LanguageModel, ConnectLanguageModel>(path`/language-models/${before.name ?? ""}`, fieldsOf),
       request(merged) {
         if (merged.api_key && merged.url !== wanted.url) throw new Error(`Another person has changed the URL to ${merged.url}, so your API key was not sent. Open the form again.`);
         return request(merged);
@@ -73,7 +68,7 @@
       restore: request,
       labels: { url: "URL", api: "API" },
     });
-    return saved ?? readStatus();
+    return saved ?? get<LanguageModelStatus>("/language-model");
   }
   async function connect(event: SubmitEvent) {
     event.preventDefault();

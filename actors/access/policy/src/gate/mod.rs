@@ -215,7 +215,24 @@ impl CallGate {
         if self.allows(context.principal, context.server.as_str(), &Action::Anything) {
             return Ok(());
         }
-        // This gives the reason, and records the refusal.
+        self.refuse(context)
+    }
+
+    /// Refuses a forbidden call whose server has failed, so that its caller learns of the rule and not of the failure. A rule that
+    /// needs the tool's annotations cannot be applied without the server.
+    ///
+    /// # Errors
+    /// [`UpstreamError::Denied`].
+    pub fn check_unsent(&self, context: &CallContext<'_>) -> Result<(), UpstreamError> {
+        let is_decidable = context.counted_as().is_some() && !self.needs_annotations(context);
+        if is_decidable && self.check_again(context).is_err() {
+            return self.refuse(context);
+        }
+        Ok(())
+    }
+
+    /// Gives the reason of a denial, and records it.
+    fn refuse(&self, context: &CallContext<'_>) -> Result<(), UpstreamError> {
         let entered = self.enter(context).map(drop);
         entered.map_err(|refused| refused.into_error(context.server, context.subject()))
     }

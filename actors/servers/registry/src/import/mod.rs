@@ -63,6 +63,7 @@ pub struct ImportContext {
     pub sandbox_limits: SandboxLimits,
     /// The entries of the built-in catalogue.
     pub recipes: &'static [ServerJson],
+    pub accompanying: crate::AccompanyingRecords,
 }
 
 /// A server that was read.

@@ -127,6 +127,7 @@ impl Installation {
             },
             secrets: Vec::new(),
             missing: Vec::new(),
+            accompanying: crate::AccompanyingRecords::default(),
             manifest: manifest.clone(),
             replaces_revision: None,
         };
@@ -166,6 +167,7 @@ impl Installation {
             operation: server.operation.clone(),
             secrets: Vec::new(),
             missing: Vec::new(),
+            accompanying: crate::AccompanyingRecords::default(),
             manifest: ServerJson::clone(&server.manifest),
             replaces_revision: Some(replaces_revision),
         }

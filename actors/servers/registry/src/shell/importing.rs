@@ -21,6 +21,7 @@ impl RegistryActor {
         owner: &str,
     ) -> Result<ImportReport, RegistryError> {
         let is_dry_run = source.dry_run;
+        let accompanying = context.accompanying.clone();
         // Thousands of entries are read: not on a thread that others wait for.
         let read = blocking(move || import::read(&source, &context)).await;
         let read = read.map_err(|_| {
@@ -38,7 +39,8 @@ impl RegistryActor {
                 return Ok(plan.report);
             }
             self.record_data_paths(self.node, &mut plan.change, &plan.secrets);
-            let parts = self.sealed_parts(&plan.change, plan.secrets, None).await?;
+            let records = accompanying.of(&plan.change, &self.state)?;
+            let parts = self.sealed_parts(&plan.change, plan.secrets, records).await?;
             let outcome = self.write(parts).await;
             let mut told = self
                 .catch_up()

@@ -1,7 +1,7 @@
 //! Checks a new server, and separates its secrets.
 
 use troupe_protocol::access::SecretName;
-use troupe_protocol::server::{ClearText, NewServer, Operation, ServerName, Transport};
+use troupe_protocol::server::{ClearText, NewServer, Operation, ServerName, ServerPatch, Transport};
 
 use crate::draft::{DraftTransport, ServerDraft, seal};
 use crate::error::RegistryError;
@@ -61,4 +61,24 @@ pub(super) fn split(
     Ok(sealing.map_or((None, Vec::new()), |sealing| {
         (Some(sealing.transport), sealing.secrets)
     }))
+}
+
+/// The values in a patch for secrets that the server refers to. None of them replaces a secret.
+pub(super) fn missing_secrets(
+    patch: &ServerPatch,
+    transport: Option<&Transport>,
+    sealer: &dyn SecretSealer,
+) -> Result<Secrets, RegistryError> {
+    let used = Vec::from_iter(transport.into_iter().flat_map(Transport::secrets));
+    let check = |(name, value): (&SecretName, &ClearText)| {
+        let is_stored = name.source_reference().is_none() && name.account_value().is_none();
+        if is_stored && used.contains(name) && !sealer.contains(name) {
+            return Ok((name.clone(), value.clone()));
+        }
+        let detail = format!(
+            "has {name}, which the server does not lack; use `troupe secret set` to replace a secret"
+        );
+        Err(RegistryError::field("missing_secrets", detail))
+    };
+    patch.missing_secrets.iter().map(check).collect()
 }

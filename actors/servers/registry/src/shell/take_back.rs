@@ -40,9 +40,9 @@ impl RegistryActor {
                 Some(text) => {
                     let stored = self.documents.put(name, text).await;
                     let guards = stored.map_err(|error| RegistryError::store(&error))?;
-                    Some((name.clone(), guards))
+                    vec![(name.clone(), guards)]
                 }
-                None => None,
+                None => Vec::new(),
             };
             let parts = self.sealed_parts(&change, secrets, guards).await?;
             let outcome = self.write(parts).await;

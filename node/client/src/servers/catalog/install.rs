@@ -158,6 +158,7 @@ pub async fn install(client: &Client, args: InstallArgs, output: Output) -> Resu
     // Several catalogues can have the full name.
     query.retain(|(name, _)| *name != "catalog");
     query.push(("catalog", entry.catalog.to_string()));
+    query.extend(share.query());
     let installing = client.send_within(Method::POST, &path, &query, &request, SLOW_TIMEOUT);
     let server = wait_for_test(&entry.name, installing, output).await;
     let server = server.map_err(|error| suggest_request(error, &entry.name))?;
@@ -168,7 +169,7 @@ pub async fn install(client: &Client, args: InstallArgs, output: Output) -> Resu
     let notes = |detail: &Value| installed::notes(&name, detail);
     note_consequences(client, std::slice::from_ref(&name), notes, output).await;
     installed::note_proposal(&name, &proposal, output);
-    share.apply(client, vec![name], output).await?;
+    share.report(client, vec![name], output).await;
     ended
 }
 

@@ -111,7 +111,7 @@ pub async fn run(
         folder: folder.flatten().map(|folder| folder.display().to_string()),
     };
     let share = args.share.check(client).await?;
-    let answer = send(client, &source, args.wait, output).await?;
+    let answer = send(client, &source, share.query(), args.wait, output).await?;
     let mut has_failed = has_failed(&answer);
     if args.dry_run {
         output.note("dry run, nothing is changed:");
@@ -139,7 +139,7 @@ pub async fn run(
     }
     if !args.dry_run {
         note_consequences(client, &names, installed::notes_after_import, output).await;
-        share.apply(client, names, output).await?;
+        share.report(client, names, output).await;
     }
     Ok(if has_failed {
         ExitCode::FAILURE
@@ -170,14 +170,15 @@ async fn offline_among(client: &Client, mut names: Vec<String>) -> Result<Vec<St
 async fn send(
     client: &Client,
     source: &ImportSource,
+    mut query: Vec<(&str, String)>,
     wait: start::WaitArgs,
     output: Output,
 ) -> Result<Value, CliError> {
     let path = ["servers", "import"];
     let (Some(timeout), false) = (wait.timeout(), source.dry_run) else {
-        return client.post(&path, source).await;
+        return client.post_with(&path, &query, source).await;
     };
-    let query = [("wait_ms", timeout.as_millis().to_string())];
+    query.push(("wait_ms", timeout.as_millis().to_string()));
     // An installation, a start, and the start of the former command.
     let request = client.send_within(Method::POST, &path, &query, source, 3 * start::START_TIME_MAX);
     start::wait_for_test("changed servers", request, output).await

@@ -5,7 +5,8 @@ use std::process::ExitCode;
 use clap::Args;
 use http::Method;
 use serde_json::{Value, json};
-use troupe_protocol::server::{FormerDefinition, MissingValue, MissingValueKind, ServerPatch};
+use troupe_protocol::access::SecretName;
+use troupe_protocol::server::{ClearText, FormerDefinition, MissingValue, MissingValueKind, ServerPatch};
 use troupe_protocol::text::quoted;
 
 use super::key_value;
@@ -22,7 +23,7 @@ use crate::servers::{catalog, secret};
 pub struct RevertArgs {
     /// Name of the server.
     name: String,
-    /// Value of a variable or header that must be entered again; can be repeated.
+    /// Value of a variable, header or secret that must be entered again; can be repeated.
     #[arg(long = "set", value_name = "NAME=VALUE", value_parser = key_value)]
     values: Vec<(String, String)>,
     #[command(flatten)]
@@ -91,34 +92,29 @@ fn completed(former: FormerDefinition, args: &RevertArgs) -> Result<ServerPatch,
             "{given} need not be entered again; `--dry-run` names the values that must"
         )));
     }
+    let value_of = |name: &str| match args.values.iter().find(|(given, _)| given == name) {
+        Some((_, value)) => Ok(ClearText::from(value.clone())),
+        None if has_terminal() => secret::read_value(name).map(ClearText::from),
+        None => Err(CliError::Usage(format!(
+            "nothing was changed; add --set {}=VALUE",
+            quoted(name)
+        ))),
+    };
     let mut patch = former.patch;
     for MissingValue { kind, name } in former.missing {
-        let values = match kind {
-            MissingValueKind::Env => &mut patch.env,
-            MissingValueKind::Header => &mut patch.headers,
+        match kind {
+            MissingValueKind::Env => drop(patch.env.insert(name.clone(), Some(value_of(&name)?))),
+            MissingValueKind::Header => drop(patch.headers.insert(name.clone(), Some(value_of(&name)?))),
             MissingValueKind::Secret => {
-                return Err(CliError::Failed(format!(
-                    "nothing was changed; first run `troupe secret set {}`",
-                    quoted(&name)
-                )));
+                let secret = SecretName::new(&name).map_err(|error| CliError::Failed(error.to_string()))?;
+                patch.missing_secrets.insert(secret, value_of(&name)?);
             }
             MissingValueKind::Document => {
                 return Err(CliError::Failed(format!(
                     "nothing was changed; give the former {name} with `troupe server set {server}`"
                 )));
             }
-        };
-        let value = match args.values.iter().find(|(given, _)| *given == name) {
-            Some((_, value)) => value.clone(),
-            None if has_terminal() => secret::read_value(&name)?,
-            None => {
-                return Err(CliError::Usage(format!(
-                    "nothing was changed; add --set {}=VALUE",
-                    quoted(&name)
-                )));
-            }
-        };
-        values.insert(name, Some(value.into()));
+        }
     }
     Ok(patch)
 }

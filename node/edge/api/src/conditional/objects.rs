@@ -121,11 +121,7 @@ impl NamedObject {
             }
             ObjectKind::Group => json!(groups::detail_of(&state.access.policy().load(), name)?),
             ObjectKind::Guard => json!(state.guards.list().iter().find(|guard| guard.name == name)?),
-            ObjectKind::LanguageModel => {
-                let models = state.language_model.status().ok()?.models;
-                let model = models.iter().find(|model| model.name == name)?;
-                json!([model.url, model.model])
-            }
+            ObjectKind::LanguageModel => state.language_model.stored_model(name)?.1,
             ObjectKind::Limit => json!(state.limits.list().iter().find(|limit| limit.name == name)?),
             ObjectKind::ModelSettings => {
                 let status = state.language_model.status().ok()?;
@@ -171,7 +167,10 @@ impl NamedObject {
                 lists.chain([("groups", name)]).collect()
             }
             ObjectKind::Guard => vec![("guards", name)],
-            ObjectKind::LanguageModel => Vec::new(),
+            ObjectKind::LanguageModel => {
+                let stored = state.language_model.stored_model(&name);
+                Vec::from_iter(stored.map(|(key, _)| ("language_model", key)))
+            }
             ObjectKind::Limit => vec![("limits", name)],
             ObjectKind::ModelSettings => vec![("language_model_settings", "settings".to_owned())],
             ObjectKind::Rule => {

@@ -2,11 +2,13 @@
 
 use axum::{Json, extract::State};
 use http::StatusCode;
-use troupe_edge::{ApiJson, ApiPath, ApiResult, Caller};
+use troupe_edge::{ApiError, ApiJson, ApiPath, ApiResult, Caller};
 use troupe_protocol::{
     api::{PAGE_ITEMS_MAX, Page},
+    error::Code,
     language_model::{
-        ConnectLanguageModel, LanguageModelPatch, LanguageModelStatus, LocalModelServer, ModelChoice,
+        ConnectLanguageModel, LanguageModel, LanguageModelPatch, LanguageModelStatus, LocalModelServer,
+        ModelChoice,
     },
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -22,7 +24,7 @@ pub fn routes() -> OpenApiRouter<ApiState> {
             disconnect_language_model
         ))
         .routes(routes!(list_language_models, add_language_model))
-        .routes(routes!(remove_language_model))
+        .routes(routes!(show_one_language_model, remove_language_model))
         .routes(routes!(find_local_models))
 }
 
@@ -112,6 +114,22 @@ async fn add_language_model(
     audited.ended(&added);
     added?;
     Ok(Json(state.language_model.status()?))
+}
+
+/// Returns one connected language model.
+#[utoipa::path(
+    get, path = "/api/v1/language-models/{name}", tag = "node", params(("name" = String, Path)),
+    responses((status = 200, body = LanguageModel))
+)]
+async fn show_one_language_model(
+    State(state): State<ApiState>,
+    ApiPath(name): ApiPath<String>,
+) -> ApiResult<Json<LanguageModel>> {
+    let mut models = state.language_model.status()?.models.into_iter();
+    models.find(|model| model.name == name).map(Json).ok_or_else(|| {
+        let detail = format!("the language model {name:.100} is not connected; see `troupe llm list`");
+        ApiError::new(Code::NotFound, detail)
+    })
 }
 
 /// Disconnects one language model and deletes its API key. Its conversations continue with the default model.

@@ -4,6 +4,7 @@
 //! - [`state`]: users, groups and rules, and which changes are possible; pure
 //! - [`owner_rules`]: the rules of owners, when a name in them is removed; pure
 //! - [`server_access`]: whom servers serve without an allow rule; [`removed_servers`]: what a later server must not inherit
+//! - [`new_servers`]: the rules that are written with a server
 //! - [`server_lists`]: rules that leave their callers only some servers; pure
 //! - [`proofs`]: what authorization servers last stated about accounts; pure
 //! - [`accounts`]: how statements reach the actor, and the check of a key's owner
@@ -15,6 +16,7 @@
 
 pub(crate) mod accounts;
 mod messages;
+mod new_servers;
 mod owner_rules;
 mod proofs;
 pub(crate) mod provisioning;

@@ -43,7 +43,7 @@ impl UpstreamsHandle {
         let waiting = self.gate().waiting(call, Code::CallCancelled);
         let connected = connection.await;
         waiting.end();
-        connected.inspect_err(|error| self.not_connected(call, error))
+        connected.map_err(|error| self.not_connected(call, error))
     }
 
     /// Counts a refused request of any method, and records it if it is a call. Its server and `name` may be made up.
@@ -56,8 +56,8 @@ impl UpstreamsHandle {
         gate.record_early(request, name, code);
     }
 
-    /// Counts, records and traces a call whose server could not be connected.
-    fn not_connected(&self, call: &CallContext<'_>, error: &UpstreamError) {
+    /// Counts, records and traces a call whose server could not be connected. Returns the error for its caller.
+    fn not_connected(&self, call: &CallContext<'_>, error: UpstreamError) -> UpstreamError {
         // The caller named an unusable server or has to log in first. This is no failed call.
         let is_refusal = matches!(
             error,
@@ -65,11 +65,15 @@ impl UpstreamsHandle {
         );
         let connection_pool = &self.connection_pool;
         if is_refusal {
-            return connection_pool.gate.end_early(call, error.code());
+            connection_pool.gate.end_early(call, error.code());
+            return error;
         }
-        let cause = cause_of_unsent(connection_pool, call.server, error);
+        if let Err(denied) = connection_pool.gate.check_unsent(call) {
+            return denied;
+        }
+        let cause = cause_of_unsent(connection_pool, call.server, &error);
         let Some(method) = connection_pool.gate.record_unsent(call, error.code(), cause) else {
-            return;
+            return error;
         };
         if let Some(step) = trace::current() {
             let path = connection_pool.supervisor.path().child(call.server);
@@ -77,5 +81,6 @@ impl UpstreamsHandle {
             let traces = connection_pool.system.traces();
             traces.note(step.correlation_id, &path, "upstream", method, outcome);
         }
+        error
     }
 }

@@ -1,12 +1,14 @@
-//! The allow rules that follow from a list of the only servers, and from installing a requested entry.
+//! The allow rules that follow from sharing a new server, from a list of the only servers, and from installing a requested entry.
 
 use troupe_edge::{ApiError, ApiResult, Caller};
 use troupe_identity::access::AccessError;
-use troupe_protocol::access::{NewAccessRule, RuleCaller, ServerAccess};
+use troupe_protocol::access::{NewAccessRule, RuleCaller, RuleEffect, ServerAccess};
 use troupe_protocol::error::Code;
+use troupe_protocol::server::ServerName;
+use troupe_registry::AccompanyingRecords;
 use troupe_runtime::blocking;
 
-use super::access_changes::{known, virtual_names};
+use super::access_changes::{known, virtual_names, warn_of_stored_rule};
 use crate::state::ApiState;
 
 async fn add(state: &ApiState, caller: &Caller, grant: NewAccessRule) -> Result<(), AccessError> {
@@ -18,6 +20,62 @@ async fn add(state: &ApiState, caller: &Caller, grant: NewAccessRule) -> Result<
         .await;
     audited.ended(&added);
     added.map(drop)
+}
+
+/// The callers with whom a request shares the servers that it adds.
+#[derive(Default)]
+pub(crate) struct NewServerSharing {
+    callers: Vec<RuleCaller>,
+    pub rules: AccompanyingRecords,
+}
+
+impl NewServerSharing {
+    /// From the parameter `share`.
+    pub fn of(state: &ApiState, caller: &Caller, share: &str) -> ApiResult<Self> {
+        if share.is_empty() {
+            return Ok(Self::default());
+        }
+        let callers: Result<Vec<RuleCaller>, _> = share.split(',').map(str::parse).collect();
+        let callers =
+            callers.map_err(|error| ApiError::new(Code::InvalidField, format!("`share`: {error}")))?;
+        let rules = state
+            .access
+            .rules_for_new_servers(callers.clone(), &caller.principal)?;
+        Ok(Self { callers, rules })
+    }
+
+    fn rules_of(&self, servers: &[ServerName]) -> Vec<NewAccessRule> {
+        if self.callers.is_empty() {
+            return Vec::new();
+        }
+        let rule = |server: &ServerName| {
+            NewAccessRule::new(RuleEffect::Allow, self.callers.clone(), vec![server.to_string()])
+        };
+        servers.iter().map(rule).collect()
+    }
+
+    /// Shares servers that an import has replaced. That comes afterwards, because a replacement that does not start is taken back.
+    pub async fn add_replaced(
+        &self,
+        state: &ApiState,
+        caller: &Caller,
+        servers: &[ServerName],
+    ) -> ApiResult<()> {
+        for rule in self.rules_of(servers) {
+            add(state, caller, rule).await?;
+        }
+        Ok(())
+    }
+
+    /// Those that adding each rule by itself would give.
+    pub async fn warnings(&self, state: &ApiState, caller: &Caller, servers: &[ServerName]) -> Vec<String> {
+        let mut warnings = Vec::new();
+        for rule in self.rules_of(servers) {
+            state.access.refresh().await;
+            warnings.extend(warn_of_stored_rule(state, &caller.principal, rule).await.0);
+        }
+        warnings
+    }
 }
 
 /// Gives the callers of a stored list those of its servers that the `former` list did not have.

@@ -9,6 +9,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::{StatusCode, header};
+use serde::Deserialize;
 use troupe_catalog::InstalledServer;
 use troupe_cluster::propagation::{IndexChange, note_dry_run, note_index_change};
 use troupe_edge::extract::{DocumentJson, OptionalJson};
@@ -28,9 +29,10 @@ use troupe_protocol::{
 use troupe_registry::proposal::EnteredValues;
 use troupe_runtime::Deadline;
 use troupe_setup::kinds::{CatalogKind, ObjectError};
+use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use crate::rest::access::granting::grant_requested;
+use crate::rest::access::granting::{NewServerSharing, grant_requested};
 use crate::rest::servers;
 use crate::state::ApiState;
 use crate::status::findings::ChangeWarnings;
@@ -188,26 +190,48 @@ async fn show_entry(
     Ok(Json(detail))
 }
 
+#[derive(Debug, Default, Deserialize, IntoParams)]
+#[serde(default, deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+struct InstallQuery {
+    /// Name of the catalogue. Default: the only one that has the entry.
+    catalog: Option<String>,
+    /// Version of the entry. Default: the latest.
+    version: Option<String>,
+    /// Distribution of the server: `remote`, or a package type such as `npm`. Default: the first that can be installed.
+    via: Option<String>,
+    /// Callers that may use the server too, comma-separated, such as `user:ada,group:sales`. It is saved together
+    /// with an allow rule for them.
+    share: String,
+}
+
 /// Installs an entry: tests its server, saves it, and approves the requests for the entry, whose users may then call it.
 #[utoipa::path(
-    post, path = "/api/v1/catalog-entries/{name}/install", tag = "catalogs", params(("name" = String, Path), CatalogEntryQuery),
+    post, path = "/api/v1/catalog-entries/{name}/install", tag = "catalogs", params(("name" = String, Path), InstallQuery),
     request_body = Install, responses((status = 201, body = ServerDetail))
 )]
 async fn install_entry(
     State(state): State<ApiState>,
     caller: Caller,
     ApiPath(entry): ApiPath<String>,
-    ApiQuery(query): ApiQuery<CatalogEntryQuery>,
+    ApiQuery(query): ApiQuery<InstallQuery>,
     OptionalJson(request): OptionalJson<Install>,
 ) -> ApiResult<(StatusCode, Extension<ChangeWarnings>, Json<ServerDetail>)> {
+    let shared = NewServerSharing::of(&state, &caller, &query.share)?;
+    let query = CatalogEntryQuery {
+        catalog: query.catalog,
+        version: query.version,
+        via: query.via,
+    };
     state.access.finish_removals().await?;
     let mut audited = state.auditing(&caller, "server.install", &entry);
-    let installed = Box::pin(
-        state
-            .installer
-            .install(&entry, &query, &request, &caller.principal),
-    )
-    .await;
+    let installed =
+        Box::pin(
+            state
+                .installer
+                .install(&entry, &query, &request, shared.rules.clone(), &caller.principal),
+        )
+        .await;
     if let Ok(installed) = &installed {
         audited.set_subject(&installed.name);
     }
@@ -229,6 +253,11 @@ async fn install_entry(
         )
     }));
     warnings.extend(not_granted);
+    warnings.extend(
+        shared
+            .warnings(&state, &caller, std::slice::from_ref(&name))
+            .await,
+    );
     if let Some(server) = state.registry.view().get(name.as_str()) {
         warnings.extend(state.installer.sandbox_warnings(&server, entered.clone()).await);
     }

@@ -24,27 +24,42 @@ use super::former::WorkingServers;
 use super::names::named;
 use super::server_accounts;
 use crate::delegation;
+use crate::rest::access::granting::NewServerSharing;
 use crate::state::ApiState;
 use crate::status::findings::ChangeWarnings;
 use crate::status::sharing;
 
+#[derive(Debug, Default, Deserialize, IntoParams)]
+#[serde(default)]
+#[into_params(parameter_in = Query)]
+pub(super) struct RegistrationQuery {
+    /// Callers that may use the server too, comma-separated, such as `user:ada,group:sales`. It is saved together
+    /// with an allow rule for them.
+    share: String,
+}
+
 /// Registers a server. The vault encrypts the values of headers and environment variables.
 #[utoipa::path(
-    post, path = "/api/v1/servers", tag = "servers", request_body = NewServer,
+    post, path = "/api/v1/servers", tag = "servers", params(RegistrationQuery), request_body = NewServer,
     responses((status = 201, body = ServerDetail))
 )]
 pub(super) async fn register_server(
     State(state): State<ApiState>,
     caller: Caller,
     headers: HeaderMap,
+    ApiQuery(query): ApiQuery<RegistrationQuery>,
     DocumentJson(mut new): DocumentJson<NewServer>,
 ) -> ApiResult<Response> {
+    let shared = NewServerSharing::of(&state, &caller, &query.share)?;
     prepare(&state, &mut new).await?;
     let subject = new.name.clone().unwrap_or_default();
     let entered = entered_in(&new);
     state.access.finish_removals().await?;
     let audited = state.auditing(&caller, "server.register", &subject);
-    let registered = state.registry.register(new, &caller.principal).await;
+    let registered = state
+        .registry
+        .register_with(new, shared.rules.clone(), &caller.principal)
+        .await;
     audited.ended(&registered);
     let registered = registered?;
     let name = registered.name.clone();
@@ -52,10 +67,11 @@ pub(super) async fn register_server(
     let location = format!("{}/api/v1/servers/{name}", state.address.path_for(&headers));
     let location = HeaderValue::from_str(&location).unwrap_or(HeaderValue::from_static("/"));
     let mut detail = detail_of(&state, &name, &caller).await?;
-    let warnings = state
+    let mut warnings = state
         .installer
         .sandbox_warnings(&registered, entered.clone())
         .await;
+    warnings.extend(shared.warnings(&state, &caller, &[name]).await);
     detail.proposed_permissions = state
         .installer
         .proposal(entered, detail.operation.sandbox.as_ref())
@@ -87,9 +103,9 @@ pub(super) async fn forget_former(state: &ApiState, name: &ServerName) -> ApiRes
 #[into_params(parameter_in = Query)]
 pub(super) struct ChangeQuery {
     /// Time in milliseconds to wait for the start of a working server that gets another command or URL, not counting the
-    /// installation of packages. If it does not start, it gets its former command or URL, with its secrets; a change then
-    /// fails, and an import rejects the entry. Default: 0, which saves without a check.
-    pub wait_ms: u64,
+    /// installation of packages. If it does not start, it gets its former command or URL, with its secrets, and the change
+    /// fails. Default: 0, which saves without a check.
+    wait_ms: u64,
 }
 
 /// Whether a request may wait for the start of a server, which has its own timeout.
