@@ -128,5 +128,5 @@ async fn a_forbidden_call_at_a_broken_server_names_the_rule() {
         ada.post(&path, &json!({ "arguments": {} })).await.status
     };
     assert_eq!(call("write").await, 403);
-    assert!(call("read").await.is_server_error());
+    assert!(call("read").await >= 500);
 }

@@ -15,6 +15,7 @@ use troupe_store::{ReplicatedTree, replicated};
 
 use super::*;
 use crate::import::ImportContext;
+use troupe_store::RecordBatch;
 
 /// Stores values spelt backwards; with `fails`, refuses all.
 #[derive(Default)]
