@@ -10,6 +10,7 @@ use troupe_client::output::{Output, counted};
 use troupe_cluster::identity::NodeRecord;
 use troupe_cluster::log::Recovery;
 use troupe_conversation::storage::incomplete_conversations;
+use troupe_documents::backup::incomplete_documents;
 use troupe_identity::access::removal_of_node_keys;
 use troupe_machine::data_dir_default;
 use troupe_policy::audit::{self, NewAuditEvent};
@@ -36,11 +37,22 @@ pub async fn run(target: &Target, args: RecoverArgs, output: Output) -> Result<E
         )));
     }
     let incomplete_chats = incomplete_conversations(&store).map_err(|error| failed(&error))?;
+    let incomplete_documents = incomplete_documents(&store).map_err(|error| failed(&error))?;
+    let mut lacking = Vec::new();
     if incomplete_chats > 0 {
+        let chats = counted(incomplete_chats, "chat");
+        lacking.push(format!(
+            "results or transcripts of {chats}, which can then be read in part, and not continued"
+        ));
+    }
+    if incomplete_documents > 0 {
+        let documents = counted(incomplete_documents, "document");
+        lacking.push(format!("files of {documents}, which must then be added again"));
+    }
+    if !lacking.is_empty() {
         output.note(&format!(
-            "warning: this node lacks results or transcripts of {}, which can then be read in part, and not continued. If the \
-             disk of another node is left, first copy the contents of its folder `blobs` into {}",
-            counted(incomplete_chats, "chat"),
+            "warning: this node lacks {}. If the disk of another node is left, first copy the contents of its folder `blobs` into {}",
+            lacking.join(", and "),
             data.join("blobs").display()
         ));
     }

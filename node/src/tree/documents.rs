@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use troupe_config::{Config, DocumentsConfig, read_key_file};
+use troupe_connections::upstream::NodeMemory;
 use troupe_documents::parser_process::DocumentParser;
 use troupe_documents::{DocumentServices, DocumentsHandle, PassageSearch, QdrantSettings, ReadPicture};
 use troupe_multimodal::pool::ModelPool;
@@ -13,6 +14,11 @@ use troupe_router::RouterHandle;
 use troupe_runtime::ChildSpec;
 
 use super::{StartError, services::ServiceDependencies};
+
+/// By default, the indexes may have this part of the node's memory.
+const INDEX_MEMORY_DIVISOR: u64 = 4;
+/// Where the system does not tell its memory.
+const INDEX_BYTES_DEFAULT: usize = 1 << 30;
 
 /// This program itself parses files, in separate processes.
 pub fn build(
@@ -34,6 +40,7 @@ pub fn build(
         model_pool: model_pool.clone(),
         cluster: ground.cluster.clone(),
         capacity: config.capacity.limits(),
+        index_bytes_max: index_bytes_max(&config.documents),
         policy: policy.clone(),
     };
     Ok(DocumentsHandle::build(
@@ -41,6 +48,15 @@ pub fn build(
         ground.top.child("documents"),
         services,
     )?)
+}
+
+fn index_bytes_max(config: &DocumentsConfig) -> usize {
+    match config.index_bytes_max.count() {
+        0 => NodeMemory::measure().map_or(INDEX_BYTES_DEFAULT, |memory| {
+            (memory.limit_bytes / INDEX_MEMORY_DIVISOR) as usize
+        }),
+        bytes => bytes,
+    }
 }
 
 fn passages(config: &DocumentsConfig) -> Result<PassageSearch, StartError> {

@@ -65,3 +65,15 @@ pub fn given_by(store: &Store, identities: &[String]) -> Result<Vec<DocumentId>,
         .filter_map(|record| record.key.parse().ok())
         .collect())
 }
+
+/// The number of documents of which this data folder lacks a file. Blocks.
+///
+/// # Errors
+/// When the store cannot be read.
+pub fn incomplete_documents(store: &Store) -> Result<u64, StoreError> {
+    let files = store.blobs().list()?;
+    let (records, _) = crate::DocumentTrees::open(store).read()?;
+    let is_incomplete =
+        |record: &&DocumentRecord| !has_failed(record) && !record.blobs().all(|id| files.contains(id));
+    Ok(records.iter().filter(is_incomplete).count() as u64)
+}

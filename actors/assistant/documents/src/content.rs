@@ -143,6 +143,7 @@ impl DocumentsHandle {
     ) -> Result<AttachmentContent, DocumentError> {
         let tools = &self.shared.tools;
         let name = entry.record.cited_name();
+        let _pinned = tools.files.blobs.pin(std::slice::from_ref(&entry.record.file));
         let file = tools.files.path(&entry.record.file, deadline).await?;
         let mut pages = 0;
         let mut remarks = String::new();
@@ -177,6 +178,14 @@ impl DocumentsHandle {
             changes.mark_unchanged();
             let entry = self.entry_to_read(id, principal).await?;
             if let Some(text) = entry.text().cloned() {
+                // The index knows the pages.
+                if entry
+                    .record
+                    .derived()
+                    .is_some_and(|derived| derived.pages.is_some())
+                {
+                    return Ok((self.with_index(&entry).await?, text));
+                }
                 return Ok((entry, text));
             }
             let name = entry.record.name.clone();
@@ -258,7 +267,7 @@ impl DocumentsHandle {
         self.shared.tools.files.path(id, deadline).await.ok()
     }
 
-    /// Copies a file of this node to a majority of the nodes.
+    /// Copies a file of this node to the nodes on which it belongs.
     ///
     /// # Errors
     /// When too few nodes have it in time.

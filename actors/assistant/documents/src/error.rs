@@ -158,6 +158,10 @@ pub enum DocumentError {
     /// Too few nodes have the file, or no reachable node has it.
     #[error("{0}")]
     Copies(String),
+    #[error(
+        "no reachable node has the search index of {0:?}. Start the other nodes, or remove the document and add it again"
+    )]
+    IndexUnavailable(String),
     /// The document is still being read when the request times out.
     #[error("document {0:?} is still being processed; retry in a moment")]
     NotReady(String),
@@ -238,6 +242,7 @@ impl Coded for DocumentError {
             Self::Full(_) | Self::CountQuota(_) | Self::SizeQuota { .. } => Code::TooManyDocuments,
             Self::TooLarge { .. } => Code::BodyTooLarge,
             Self::Copies(_) => Code::NoQuorum,
+            Self::IndexUnavailable(_) => Code::NodeUnreachable,
             Self::NotReady(_) => Code::DeadlineExceeded,
             Self::Write(error) => error.code(),
             Self::Store(error) => error.code(),

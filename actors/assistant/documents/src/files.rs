@@ -1,5 +1,5 @@
-//! The large bytes of documents. Every node has them all: what is kept here is on the disks of a majority before anything
-//! refers to it, and the others fetch it when they learn of it.
+//! The large bytes of documents. The blob service places them, and they are on as many disks as a majority before anything refers
+//! to them. A node that reads one of another node keeps a copy until the next repair.
 //!
 //! Several documents may need a blob, so none is removed with its document: the blob service removes those that no owner needs.
 
@@ -49,7 +49,7 @@ pub(super) async fn clear_former_tree(tree: TypedTree<()>) -> Result<(), StoreEr
 }
 
 impl DocumentFiles {
-    /// Stores content on this node and on a majority of the nodes.
+    /// Stores content on its nodes.
     ///
     /// # Errors
     /// When too few nodes have stored it in time, or the disk fails.
@@ -65,8 +65,17 @@ impl DocumentFiles {
     /// As there.
     pub async fn keep_as(&self, id: &BlobId, content: Bytes) -> Result<(), DocumentError> {
         let _pinned = self.blobs.pin(std::slice::from_ref(id));
-        self.blobs.put(id, content).await?;
-        self.replicate(id).await
+        let replicas = self.blobs.replicas();
+        if !replicas.is_supported() {
+            self.blobs.put(id, content).await?;
+            return self.copy_to_majority(id).await;
+        }
+        let stored = replicas.store_as(id, content.clone(), COPY_TIMEOUT).await;
+        if stored.is_err() {
+            // If the disk of this node is a cause, its error says more.
+            self.blobs.put(id, content).await?;
+        }
+        Ok(stored?)
     }
 
     /// Has another node fetch a blob from this one, unless it has the blob.
@@ -78,11 +87,20 @@ impl DocumentFiles {
         self.blobs.copy_document_to(node, id, deadline).await
     }
 
-    /// Copies a blob of this node to a majority of the nodes.
+    /// Copies a blob of this node to its nodes.
     ///
     /// # Errors
     /// When too few nodes have it in time.
     pub async fn replicate(&self, id: &BlobId) -> Result<(), DocumentError> {
+        if self.cluster.membership().members.len() == 1 {
+            return Ok(());
+        }
+        let content = self.get(id, Deadline::within(COPY_TIMEOUT)).await?;
+        self.keep_as(id, content).await
+    }
+
+    /// During an upgrade from release 0.6, whose nodes each fetch all blobs afterwards.
+    async fn copy_to_majority(&self, id: &BlobId) -> Result<(), DocumentError> {
         let members = self.cluster.membership().members.len();
         let others = self.blobs.other_nodes().into_iter();
         let mut asked: FuturesUnordered<_> = others.map(|node| self.copy_to(node, id)).collect();
@@ -130,7 +148,7 @@ impl DocumentFiles {
         self.blobs.fetch(id, &self.blobs.other_nodes(), deadline).await
     }
 
-    /// The path of an intact blob on this node, fetched from another node if necessary.
+    /// The path of an intact blob on this node, fetched from another node if necessary. The caller has pinned the blob.
     ///
     /// # Errors
     /// As [`get`](Self::get).

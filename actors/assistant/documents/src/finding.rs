@@ -1,5 +1,7 @@
 //! Finding passages: those that fit a question, and those around one. Finding pictures: those that look like one.
 
+mod ranking;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,17 +11,17 @@ use troupe_protocol::document::{
     CollectionName, DocumentId, FOUND_PASSAGES_DEFAULT, FOUND_PASSAGES_MAX, FoundPassage, Passage,
     SIMILAR_PICTURES_MAX, SimilarPicture, StaleCollection,
 };
-use troupe_runtime::blocking;
 
 use super::error::DocumentError;
-use super::handle::{DocumentsHandle, FETCH_TIMEOUT};
-use super::index::{IndexSegment, SearchQuery, named, whole};
-use super::meaning::SearchedSegment;
+use super::handle::{DocumentsHandle, FETCH_TIMEOUT, PROPAGATION_TIMEOUT};
+use super::index::{IndexSegment, SearchQuery};
 use super::quoting::{self, QuoteCandidate, SURE_MIN};
 use super::rerank::{self, RERANK_TOP_K};
 use super::view::DocumentEntry;
 use crate::lookup::retain_folder;
+use ranking::SearchedDocuments;
 use troupe_multimodal::embedding::Vector;
+use troupe_reading::Kind;
 use troupe_runtime::Deadline;
 use troupe_words::analysis;
 use troupe_words::letters;
@@ -70,13 +72,6 @@ pub struct SearchResult {
     pub is_incomplete: bool,
 }
 
-/// A document with its segment, if this node has loaded the segment.
-fn searched(entry: Arc<DocumentEntry>) -> Option<(Arc<DocumentEntry>, SearchedSegment)> {
-    let id = entry.derived()?.segment.clone();
-    let segment = entry.segment.clone()?;
-    Some((entry, SearchedSegment { id, segment }))
-}
-
 fn question(text: &str, vector: Option<&[f32]>) -> SearchQuery {
     let in_english_letters = letters::in_english_letters(text);
     let terms = analysis::terms(text);
@@ -102,8 +97,28 @@ impl DocumentSearcher<'_> {
     /// The passages that fit a question best, among those that the principal may see. One that has the answer comes first.
     ///
     /// # Errors
-    /// When the principal cannot see a named document or collection, or the question is empty or too long.
+    /// When the principal cannot see a named document or collection, the question is empty or too long, or no reachable node has an index.
     pub async fn search(
+        self,
+        search: &SearchRequest,
+        principal: &Principal,
+    ) -> Result<SearchResult, DocumentError> {
+        let found = self.search_in_view(search, principal).await;
+        if !matches!(found, Err(DocumentError::IndexUnavailable(_))) {
+            return found;
+        }
+        // The document may have got its vectors, or have been removed, a moment ago.
+        let shared = &self.documents.shared;
+        let _ = shared
+            .tools
+            .trees
+            .linearize(Deadline::within(PROPAGATION_TIMEOUT))
+            .await;
+        shared.refresh_view()?;
+        self.search_in_view(search, principal).await
+    }
+
+    async fn search_in_view(
         self,
         search: &SearchRequest,
         principal: &Principal,
@@ -144,40 +159,25 @@ impl DocumentSearcher<'_> {
             .limit
             .unwrap_or(FOUND_PASSAGES_DEFAULT)
             .clamp(1, FOUND_PASSAGES_MAX) as usize;
-        let (entries, searched): (Vec<_>, Vec<_>) = entries.into_iter().filter_map(searched).unzip();
-        let question = question.with_addresses(entries.iter().map(|entry| entry.address_terms()));
+        let mut searched = SearchedDocuments::read(&self.documents.shared, entries, question).await?;
         let is_read_again = self.documents.shared.reranker.is_there();
         let candidates = if is_read_again {
             limit.max(RERANK_TOP_K)
         } else {
             limit
         };
-        let segments: Vec<Arc<IndexSegment>> = searched.iter().map(|one| Arc::clone(&one.segment)).collect();
-        let ranked =
-            Arc::clone(&self.documents.shared.passages).search(searched, question.clone(), candidates);
-        let mut ranked = ranked.await;
-        let asked = question.clone();
-        let promoted = blocking(move || {
-            let segments: Vec<&IndexSegment> = segments.iter().map(|segment| &**segment).collect();
-            let subjects = named::promote(&mut ranked, &segments, &asked);
-            (ranked, subjects)
-        });
-        let (mut ranked, subjects) = promoted.await.unwrap_or_default();
+        let (mut ranked, subjects) = searched.rank(candidates).await?;
         let mut read_again = RERANK_TOP_K;
         if is_read_again {
-            let segment = |at: usize| entries.get(at)?.segment.as_deref();
-            read_again += whole::add_others(&mut ranked, RERANK_TOP_K, &question, segment);
+            read_again += searched.add_others(&mut ranked, RERANK_TOP_K);
         }
         let mut passages = Vec::new();
         for found in ranked {
-            let Some(entry) = entries.get(found.segment) else {
-                continue;
-            };
+            let (entry, segment) = searched.whole(found.segment).await?;
             let subject = subjects
                 .iter()
                 .find(|one| (one.segment, one.passage) == (found.segment, found.passage));
-            let Some(segment) = &entry.segment else { continue };
-            if let Some(passage) = self.passage(entry, segment, found.passage as usize).await? {
+            if let Some(passage) = self.passage(&entry, &segment, found.passage as usize).await? {
                 passages.push(FoundPassage {
                     passage,
                     name: entry.record.title().to_owned(),
@@ -194,7 +194,7 @@ impl DocumentSearcher<'_> {
         let mut sources: Vec<DocumentId> = found.passages.iter().map(|one| one.passage.document_id).collect();
         if sources.is_empty() {
             // The answer may be in a file that a failed sync has not added.
-            sources.extend(entries.iter().map(|entry| entry.record.id));
+            sources.extend(searched.ids());
         }
         found.stale_collections = self.documents.stale_collections_of(&sources, principal);
         Ok(found)
@@ -263,7 +263,8 @@ impl DocumentSearcher<'_> {
         principal: &Principal,
     ) -> Result<Vec<Passage>, DocumentError> {
         let entry = self.documents.version(id, principal).await?;
-        let Some(segment) = self.documents.index_of(&entry).await? else {
+        let entry = self.documents.with_index(&entry).await?;
+        let Some(segment) = &entry.segment else {
             return Ok(Vec::new());
         };
         let numbers = match around {
@@ -276,7 +277,7 @@ impl DocumentSearcher<'_> {
         };
         let mut passages = Vec::new();
         for number in numbers {
-            passages.extend(self.passage(&entry, &segment, number).await?);
+            passages.extend(self.passage(&entry, segment, number).await?);
         }
         Ok(passages)
     }
@@ -292,6 +293,7 @@ impl DocumentSearcher<'_> {
         principal: &Principal,
     ) -> Result<Vec<FoundPassage>, DocumentError> {
         let entry = self.documents.entry(id, principal).await?;
+        let entry = self.documents.with_index(&entry).await?;
         let Some(segment) = &entry.segment else {
             return Ok(Vec::new());
         };
@@ -321,6 +323,7 @@ impl DocumentSearcher<'_> {
         principal: &Principal,
     ) -> Result<Vec<SimilarPicture>, DocumentError> {
         let entry = self.documents.entry(id, principal).await?;
+        let entry = self.documents.with_index(&entry).await?;
         let name = || entry.record.name.clone();
         let picture = match &entry.segment {
             Some(segment) if segment.has_look() => Arc::clone(segment),
@@ -331,18 +334,23 @@ impl DocumentSearcher<'_> {
             _ => return Err(DocumentError::NoLook(name())),
         };
         let view = self.documents.view();
-        let others = view
-            .visible(principal)
-            .filter(|other| other.record.id != entry.record.id);
-        let mut similar: Vec<SimilarPicture> = others
-            .filter_map(|other| {
-                let likeness = picture.likeness(other.segment.as_deref()?)?;
-                (likeness >= LIKENESS_MIN).then(|| SimilarPicture {
-                    document: other.shown(),
-                    likeness,
-                })
-            })
-            .collect();
+        let is_other_picture = |other: &&Arc<DocumentEntry>| {
+            other.record.id != entry.record.id && other.record.kind() == Kind::Picture
+        };
+        let segments = &self.documents.shared.tools.segments;
+        let mut similar = Vec::new();
+        for other in Vec::from_iter(view.visible(principal).filter(is_other_picture)) {
+            let Some(derived) = other.derived() else { continue };
+            let segment = segments.read_once(&segments.describe(derived)).await;
+            let segment = segment.map_err(|_| DocumentError::IndexUnavailable(other.record.cited_name()))?;
+            if let Some(likeness) = picture
+                .likeness(&segment)
+                .filter(|likeness| *likeness >= LIKENESS_MIN)
+            {
+                let document = other.shown();
+                similar.push(SimilarPicture { document, likeness });
+            }
+        }
         similar.sort_by(|one, other| other.likeness.total_cmp(&one.likeness));
         similar.truncate(SIMILAR_PICTURES_MAX);
         Ok(similar)

@@ -1,7 +1,7 @@
 //! Documents: files that people add, read, split into passages, and searched.
 //!
 //! What all nodes know of a document is a small record (**replicated**). Its file, its text and the index of its passages are
-//! blobs that the record names; every node has them all, so that each searches by itself and none is missed. Whose turn it is
+//! blobs that the record names; the blob service keeps each on three nodes. Whose turn it is
 //! to read a document follows from the membership, as for placed actors; when that node fails, another starts over.
 //!
 //! A document with a path has versions, each a record of its own. A replaced version keeps its blobs for old citations, and nothing else
@@ -17,7 +17,7 @@
 //! - `content`: text, pictures and attachments for a language model; `excerpt`: a range of a text; `lookup`: documents by name
 //! - [`naming`]: the documents and files that a question names
 //! - `meaning`: comparison of vectors, by the node or a Qdrant server; `vector_reconciler`: keeps that server's vectors up to date
-//! - `record`: what is replicated; `files`: the copies of the blobs on all nodes
+//! - `record`: what is replicated; `files`: the blobs; `segments`: the indexes in memory
 //! - `view`: who sees what; `handle::follower`: keeps it in line with the records
 //! - `handle`: what the rest of the node uses; `handle::upload`: taking files; `finding`: its questions
 //! - `collections`: their rights and removal, and the erasure of a person; `handle::sync`: how fresh they are
@@ -55,6 +55,7 @@ pub mod quoting;
 mod record;
 mod reindexing;
 mod rerank;
+mod segments;
 mod staleness;
 mod stand_in;
 mod term_renewal;
@@ -72,7 +73,6 @@ use troupe_protocol::cluster::{Address, EntityKind};
 use troupe_protocol::document::DocumentId;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Tick;
-use troupe_runtime::blocking;
 use troupe_runtime::clock;
 
 pub use crate::handle::sync::FailedSync;
@@ -94,7 +94,6 @@ pub use troupe_reading::sql::query::{QueryError, Rows};
 pub use work::ReadPicture;
 
 use handle::DocumentsContext;
-use index::IndexSegment;
 use record::{DerivedFiles, DocumentRecord};
 use troupe_cluster::{ActorLocation, ClusterHandle};
 use troupe_runtime::{Actor, ActorError, Context, Deadline, TimerHandle};
@@ -124,8 +123,8 @@ const FETCH_TIMEOUT: Duration = Duration::from_secs(60);
 pub enum DocumentsMessage {
     /// Records, members or the model may have changed.
     Changed,
-    /// A pass that fetches missing blobs has ended.
-    Settled(ReconcileResult),
+    /// A pass that fetches missing blobs has ended, and whether it is to be repeated.
+    Settled(bool),
     /// The work on a document has ended, and whether it is to be retried.
     WorkEnded(DocumentId, bool),
     /// The renewal of terms has ended, and whether it is to be retried.
@@ -138,15 +137,6 @@ pub enum DocumentsMessage {
     RemovePassed(Tick),
 }
 
-/// The result of a pass over the blobs.
-#[derive(Debug, Default)]
-pub struct ReconcileResult {
-    /// Segments that were loaded.
-    loaded: Vec<(BlobId, Arc<IndexSegment>)>,
-    /// When to start the next pass.
-    again_after: Option<Duration>,
-}
-
 /// Keeps the node's blobs and segments in line with the records, and reads the documents that are assigned to this node.
 struct DocumentsActor {
     shared: Arc<DocumentsContext>,
@@ -156,7 +146,7 @@ struct DocumentsActor {
     stood_in: HashSet<DocumentId>,
     /// The blobs that were needed in the last pass.
     settled: HashSet<BlobId>,
-    /// Those of them that were needed in memory.
+    /// The indexes among them that could be searched.
     indexes: HashSet<BlobId>,
     is_renewing_terms: bool,
     is_settling: bool,
@@ -179,11 +169,11 @@ impl DocumentsActor {
         }
     }
 
-    /// Fetches the blobs that are needed and not here, loads segments, and asks for a sweep.
+    /// Fetches the blobs that belong on this node, loads their segments, and asks for a sweep.
     fn settle(&mut self, is_due: bool, ctx: &Context<Self>) {
         let view = self.shared.view.load_full();
         let needed = view.blobs();
-        let indexes = view.indexes();
+        let indexes: HashSet<BlobId> = view.searchable().map(|derived| derived.segment.clone()).collect();
         if !is_due && needed == self.settled && indexes == self.indexes {
             return;
         }
@@ -195,26 +185,13 @@ impl DocumentsActor {
             return;
         }
         self.is_settling = true;
-        self.shared
-            .follower
-            .lock()
-            .segments
-            .retain(|id, _| indexes.contains(id));
+        self.shared.tools.segments.keep_only(&indexes);
         self.indexes = indexes;
         self.shared.databases.keep_only(&needed);
         self.settled.clone_from(&needed);
-        let kind = self.shared.tools.embedder.kind();
-        let to_load: HashMap<BlobId, bool> = view
-            .documents
-            .values()
-            .filter(|entry| entry.lacks_index())
-            .filter_map(|entry| entry.record.derived())
-            .map(|derived| (derived.segment.clone(), derived.has_vectors_of(kind)))
-            .collect();
-        let given_up = view.files_of_failed();
         let shared = Arc::clone(&self.shared);
         ctx.spawn_to_self("settle documents", async move {
-            DocumentsMessage::Settled(settle(&shared, &needed, &given_up, to_load).await)
+            DocumentsMessage::Settled(settle(&shared, &view, needed).await)
         });
     }
 
@@ -284,52 +261,27 @@ async fn remove_passed(shared: &DocumentsContext, now: Timestamp) {
     }
 }
 
-/// `given_up`: files that need not be fetched again when no node has them. `to_load`: segments, and whether their vectors are
-/// of the kind that questions have here.
-async fn settle(
-    shared: &DocumentsContext,
-    needed: &HashSet<BlobId>,
-    given_up: &HashSet<BlobId>,
-    to_load: HashMap<BlobId, bool>,
-) -> ReconcileResult {
+/// Returns whether a blob is still missing. A node that was away gets its blobs sooner in this way than by the repair of the others.
+async fn settle(shared: &DocumentsContext, view: &DocumentsView, needed: HashSet<BlobId>) -> bool {
     let files = &shared.tools.files;
-    let mut settled = ReconcileResult::default();
+    let segments = &shared.tools.segments;
+    let own = files.blobs.replicas().placed_here(needed);
     let mut has_failed = false;
-    for (id, is_comparable) in to_load {
-        match files.get(&id, Deadline::within(FETCH_TIMEOUT)).await {
-            Ok(bytes) => {
-                let passages = Arc::clone(&shared.passages);
-                let read = move || {
-                    let segment = IndexSegment::from_bytes(&bytes)?;
-                    Some(if is_comparable {
-                        passages.held(segment)
-                    } else {
-                        segment.without_vectors()
-                    })
-                };
-                match blocking(read).await {
-                    Ok(Some(segment)) => settled.loaded.push((id, Arc::new(segment))),
-                    _ => {
-                        tracing::error!(%id, "cannot read the search index of a document; searches do not find this document")
-                    }
-                }
-            }
-            Err(error) => {
-                tracing::info!(%id, %error, "this node does not have the search index of a document yet; trying again later");
-                has_failed = true;
-            }
+    for stored in Vec::from_iter(view.searchable().map(|derived| segments.describe(derived))) {
+        if own.contains(&stored.id) && segments.preload(&stored).await.is_err() {
+            tracing::info!(id = %stored.id, "this node does not have the search index of a document yet; trying again later");
+            has_failed = true;
         }
     }
-    for id in needed {
+    // The file of a failed document need not be fetched again when no node has it.
+    let given_up = view.files_of_failed();
+    for id in &own {
         if !files.blobs.has(id) {
             let is_missing = files.fetch(id, Deadline::within(FETCH_TIMEOUT)).await.is_err();
             has_failed |= is_missing && !given_up.contains(id);
         }
     }
-    if has_failed {
-        settled.again_after = Some(AGAIN_AFTER);
-    }
-    settled
+    has_failed
 }
 
 /// Whether a document has to be read or needs vectors. `kind`: the vectors that this node can compute.
@@ -430,21 +382,16 @@ impl Actor for DocumentsActor {
                 });
                 self.settle(true, ctx);
             }
-            DocumentsMessage::Settled(settled) => {
+            DocumentsMessage::Settled(is_repeated) => {
                 self.is_settling = false;
-                if !settled.loaded.is_empty() {
-                    self.shared.add_segments(settled.loaded);
-                }
                 if std::mem::take(&mut self.settle_again) {
                     self.settle(true, ctx);
-                } else if let Some(pause) = settled.again_after {
-                    let later = ctx.send_after(pause, DocumentsMessage::Again);
+                } else if is_repeated {
+                    let later = ctx.send_after(AGAIN_AFTER, DocumentsMessage::Again);
                     if let Some(before) = self.later.replace(later) {
                         before.cancel();
                     }
                 }
-                // A loaded index may have replaced an earlier one.
-                self.settle(false, ctx);
             }
             DocumentsMessage::RenewalEnded(is_retried) => {
                 if is_retried {
@@ -471,14 +418,13 @@ impl Actor for DocumentsActor {
 
     fn snapshot(&self) -> serde_json::Value {
         let view = self.shared.view.load();
-        let follower = self.shared.follower.lock();
-        let passages: usize = follower.segments.values().map(|segment| segment.len()).sum();
-        let bytes: usize = follower.segments.values().map(|segment| segment.bytes()).sum();
+        let [passages, bytes, bytes_max] = self.shared.tools.segments.usage();
         json!({
             "documents": view.documents.len(),
             "documents_max": self.shared.capacity.documents_max,
             "passages": passages,
             "index_bytes": bytes,
+            "index_bytes_max": bytes_max,
             "at_work": Vec::from_iter(self.at_work.keys()),
         })
     }

@@ -28,19 +28,20 @@ pub async fn renew_terms(
     let segment = files.get(&derived.segment, deadline).await?;
     let reindex = move || {
         let text = String::from_utf8_lossy(&text);
-        if !analysis::had_other_terms(&text) {
-            return None;
-        }
         // The loading of an index reports a damaged one.
         let segment = IndexSegment::from_bytes(&segment)?;
-        Some(segment.with_terms_of(&text).to_bytes())
+        let has_tables = segment.has_tables();
+        let bytes = analysis::had_other_terms(&text).then(|| segment.with_terms_of(&text).to_bytes());
+        Some((has_tables, bytes))
     };
     let reindexed = blocking(reindex)
         .await
         .map_err(|panic| ReadError::NotBegun(panic.to_string()))?;
+    let (has_tables, bytes) = reindexed.unzip();
     let mut renewed = derived.clone();
     renewed.terms_version = TERMS_VERSION;
-    if let Some(bytes) = reindexed {
+    renewed.has_tables = has_tables;
+    if let Some(bytes) = bytes.flatten() {
         renewed.segment = files.keep(bytes.into()).await?;
     }
     Ok(renewed)

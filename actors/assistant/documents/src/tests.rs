@@ -90,6 +90,7 @@ async fn bed_on(
         reranker,
         cluster,
         capacity: troupe_protocol::capacity::Capacity::DEFAULT,
+        index_bytes_max: 1 << 30,
         policy: troupe_policy::PolicyHandle::default(),
     };
     let (documents, child) =

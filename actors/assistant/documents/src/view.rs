@@ -19,28 +19,19 @@ use super::record::{
 };
 use crate::index::AddressTerms;
 
-/// A document, and its passages if this node has loaded them.
+/// A document.
 #[derive(Debug, Clone)]
 pub struct DocumentEntry {
     pub record: DocumentRecord,
+    /// Its index, only in the result of [`with_index`](crate::DocumentsHandle::with_index).
     pub segment: Option<Arc<IndexSegment>>,
-    /// The text and index that `segment` belongs to, while the newer ones of the record are being loaded. A document that gets
-    /// its vectors later, or is read again, thus never disappears from searches.
-    earlier: Option<DerivedFiles>,
     address_terms: OnceLock<AddressTerms>,
 }
 
 impl DocumentEntry {
-    /// The blobs of its record, and those of an earlier reading that is still in use.
-    pub fn blobs(&self) -> impl Iterator<Item = &BlobId> {
-        let earlier = self.earlier.iter();
-        let earlier = earlier.flat_map(|derived| [&derived.text, &derived.segment]);
-        self.record.blobs().chain(earlier)
-    }
-
-    /// The text and index that readers use.
+    /// Its text and index.
     pub fn derived(&self) -> Option<&DerivedFiles> {
-        self.earlier.as_ref().or_else(|| self.record.derived())
+        self.record.derived()
     }
 
     pub fn address_terms(&self) -> AddressTerms {
@@ -70,19 +61,9 @@ impl DocumentEntry {
         Some(places.find(|place| place.page >= Some(page))?.start as usize)
     }
 
-    /// Whether the index that the record names is loaded.
-    pub fn is_loaded(&self) -> bool {
-        self.segment.is_some() && self.earlier.is_none()
-    }
-
-    /// Whether the index has yet to be loaded. That of a replaced version stays on the disk.
-    pub fn lacks_index(&self) -> bool {
-        self.record.is_present() && !self.is_loaded()
-    }
-
     /// As the API returns it.
     pub fn shown(&self) -> Document {
-        self.record.shown(self.segment.is_some())
+        self.record.shown()
     }
 }
 
@@ -102,32 +83,14 @@ pub enum NamePrecedence {
     Produced,
 }
 
-/// The segments that are loaded.
-pub type LoadedSegments = HashMap<BlobId, Arc<IndexSegment>>;
-
-/// `before`: the entry of the same document until now.
-fn entry(
-    mut record: DocumentRecord,
-    segments: &LoadedSegments,
-    before: Option<&Arc<DocumentEntry>>,
-) -> Arc<DocumentEntry> {
+fn entry(mut record: DocumentRecord) -> Arc<DocumentEntry> {
     // Release 0.1 took names with direction marks.
     if let Cow::Owned(visible) = with_visible_marks(&record.name) {
         record.name = visible;
     }
-    let segment = record
-        .derived()
-        .and_then(|derived| segments.get(&derived.segment));
-    let before = before.filter(|before| before.segment.is_some() && record.derived().is_some());
-    let (segment, earlier) = match (segment, before) {
-        _ if !record.is_present() => (None, None),
-        (None, Some(before)) => (before.segment.clone(), before.derived().cloned()),
-        (segment, _) => (segment.cloned(), None),
-    };
     Arc::new(DocumentEntry {
         record,
-        segment,
-        earlier,
+        segment: None,
         address_terms: OnceLock::new(),
     })
 }
@@ -147,33 +110,22 @@ fn may_read(record: &DocumentRecord, principal: &Principal, right: CollectionRig
 }
 
 impl DocumentsView {
-    /// The view that follows this one: of these records, with the loaded segments.
-    pub fn renewed(
-        &self,
-        records: Vec<DocumentRecord>,
-        collections: Vec<CollectionRecord>,
-        segments: &LoadedSegments,
-    ) -> Self {
+    /// The view that follows this one, of these records.
+    pub fn renewed(&self, records: Vec<DocumentRecord>, collections: Vec<CollectionRecord>) -> Self {
         let records = records.into_iter();
         let collections = collections.into_iter();
         Self {
-            documents: records
-                .map(|record| {
-                    let before = self.documents.get(&record.id);
-                    (record.id, entry(record, segments, before))
-                })
-                .collect(),
+            documents: records.map(|record| (record.id, entry(record))).collect(),
             collections: collections.map(|record| (record.name.clone(), record)).collect(),
             policy: self.policy.clone(),
         }
     }
 
     /// Applies a changed record.
-    pub fn take(&mut self, changed: ChangedRecord, segments: &LoadedSegments) {
+    pub fn take(&mut self, changed: ChangedRecord) {
         match changed {
             ChangedRecord::Document(Some(id), Some(record)) => {
-                let entry = entry(record, segments, self.documents.get(&id));
-                self.documents.insert(id, entry);
+                self.documents.insert(id, entry(record));
             }
             ChangedRecord::Document(Some(id), None) => drop(self.documents.remove(&id)),
             ChangedRecord::Collection(Some(name), Some(record)) => {
@@ -182,16 +134,6 @@ impl DocumentsView {
             ChangedRecord::Collection(Some(name), None) => drop(self.collections.remove(&name)),
             // No key of ours.
             ChangedRecord::Document(None, _) | ChangedRecord::Collection(None, _) => {}
-        }
-    }
-
-    /// Adds segments that were loaded since.
-    pub fn load(&mut self, segments: &LoadedSegments) {
-        for known in self.documents.values_mut().filter(|known| known.lacks_index()) {
-            let loaded = entry(known.record.clone(), segments, None);
-            if loaded.segment.is_some() {
-                *known = loaded;
-            }
         }
     }
 
@@ -310,15 +252,12 @@ impl DocumentsView {
     /// The blobs that are needed.
     pub fn blobs(&self) -> HashSet<BlobId> {
         let entries = self.documents.values();
-        entries.flat_map(|entry| entry.blobs()).cloned().collect()
+        entries.flat_map(|entry| entry.record.blobs()).cloned().collect()
     }
 
-    /// The segments that are needed in memory.
-    pub fn indexes(&self) -> HashSet<BlobId> {
-        let derived = self
-            .present()
-            .flat_map(|entry| entry.record.derived().into_iter().chain(&entry.earlier));
-        derived.map(|derived| derived.segment.clone()).collect()
+    /// The texts and indexes that can be searched, latest first.
+    pub fn searchable(&self) -> impl Iterator<Item = &DerivedFiles> {
+        self.present().rev().filter_map(|entry| entry.derived())
     }
 
     /// The files of documents that have failed.
@@ -326,69 +265,5 @@ impl DocumentsView {
         let records = self.documents.values().map(|entry| &entry.record);
         let failed = records.filter(|record| matches!(record.stage, ProcessingStage::Failed { .. }));
         failed.map(|record| record.file.clone()).collect()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::record::Uploader;
-
-    fn record(id: DocumentId, text: &[u8], segment: &[u8]) -> DocumentRecord {
-        DocumentRecord {
-            id,
-            name: "p1020.png".to_owned(),
-            media_type: "image/png".to_owned(),
-            size_bytes: 4,
-            collection: CollectionName::default(),
-            giver: Uploader::of(&Principal::anonymous()),
-            created_at: Timestamp::from_unix_ms(0),
-            file: BlobId::of(b"file"),
-            stage: ProcessingStage::Ready(DerivedFiles {
-                text: BlobId::of(text),
-                segment: BlobId::of(segment),
-                passages: 1,
-                pages: None,
-                has_vectors: false,
-                lacks_images: false,
-                vector_kind: String::new(),
-                text_version: 0,
-                encoding: None,
-                notes: Vec::new(),
-                terms_version: 0,
-            }),
-            passing_until: None,
-            conversations: Vec::new(),
-            version: None,
-            is_attachment: false,
-            follows_rights: false,
-            stale: None,
-            failed_version: None,
-        }
-    }
-
-    #[test]
-    fn a_ready_document_stays_searchable_until_its_new_index_is_loaded() {
-        let id = DocumentId::from_ulid(ulid::Ulid::generate());
-        let old = record(id, b"old", b"words");
-        let new = record(id, b"new", b"vectors");
-        let mut segments = LoadedSegments::from([(BlobId::of(b"words"), Arc::default())]);
-        let ready = DocumentsView::default().renewed(vec![old.clone()], Vec::new(), &segments);
-        let mut changed = ready.clone();
-        changed.take(ChangedRecord::Document(Some(id), Some(new.clone())), &segments);
-        let views = [changed, ready.renewed(vec![new.clone()], Vec::new(), &segments)];
-        segments.insert(BlobId::of(b"vectors"), Arc::default());
-        for mut view in views {
-            let entry = &view.documents[&id];
-            assert!(entry.segment.is_some() && !entry.is_loaded());
-            assert!(entry.shown().status.is_final());
-            assert_eq!(entry.derived(), old.derived());
-            assert_eq!(view.blobs(), old.blobs().chain(new.blobs()).cloned().collect());
-
-            view.load(&segments);
-            assert!(view.documents[&id].is_loaded());
-            assert_eq!(view.documents[&id].derived(), new.derived());
-            assert_eq!(view.blobs(), new.blobs().cloned().collect());
-        }
     }
 }

@@ -46,6 +46,7 @@ pub struct ProcessingDependencies {
     pub trees: DocumentTrees,
     /// The blobs of documents.
     pub files: DocumentFiles,
+    pub segments: Arc<crate::segments::SegmentStore>,
     pub parser_process: DocumentParser,
     pub read_picture: ReadPicture,
     /// Computes the vectors of texts.
@@ -210,6 +211,7 @@ impl ProcessingJob<'_> {
             notes,
             terms_version: TERMS_VERSION,
             lacks_images,
+            has_tables: Some(segment.has_tables()),
         })
     }
 
@@ -245,6 +247,7 @@ impl ProcessingJob<'_> {
         let record = self.record;
         let kind = record.kind();
         let deadline = Deadline::within(FETCH_TIMEOUT);
+        let _pinned = self.tools.files.blobs.pin(std::slice::from_ref(&record.file));
         let file = self.tools.files.path(&record.file, deadline).await?;
         let mut reading = self
             .tools

@@ -21,7 +21,9 @@ pub enum BlobError {
         "{copies} of the {required} required nodes have stored the file. Start the other nodes, or free disk space"
     )]
     TooFewCopies { copies: usize, required: usize },
-    #[error("{files} files of chats are on too few nodes. Start the other nodes, or free disk space")]
+    #[error(
+        "{files} files of chats and documents are on too few nodes. Start the other nodes, or free disk space"
+    )]
     NotReplicated { files: usize },
     /// Such a record may need any blob.
     #[error(

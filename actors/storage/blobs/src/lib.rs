@@ -1,7 +1,7 @@
 //! The blobs of a node: files that are named by their SHA-256, such as documents, results, catalogues and the chunks of homes.
 //!
-//! A feature either has the service place a blob, and names it in a [`BlobReference`]; or it says which blobs it needs ([`BlobOwner`]),
-//! and decides on which nodes they are. This service writes them, transfers them, and removes those that are not needed. It keeps a
+//! A feature either has the service place a blob, and names it in a [`BlobReference`] or as [`BlobOwner::placed`]; or it says which
+//! blobs it needs ([`BlobOwner::needed`]), and decides on which nodes they are. This service writes them, transfers them, and removes those that are not needed. It keeps a
 //! blob in three cases:
 //!
 //! - a reference names it, or an owner needs it;
@@ -65,7 +65,17 @@ pub trait BlobOwner: Send + Sync + 'static {
     ///
     /// # Errors
     /// When the answer may be incomplete. Then no blob of any owner is removed.
-    fn needed(&self) -> Result<HashSet<BlobId>, BlobError>;
+    fn needed(&self) -> Result<HashSet<BlobId>, BlobError> {
+        Ok(HashSet::new())
+    }
+
+    /// The blobs that its records name, and whose nodes the service chooses. Blocks.
+    ///
+    /// # Errors
+    /// As for [`needed`](Self::needed).
+    fn placed(&self) -> Result<HashSet<BlobId>, BlobError> {
+        Ok(HashSet::new())
+    }
 }
 
 /// See the crate. Cheap to clone.

@@ -4,6 +4,7 @@ mod addresses;
 mod freshness;
 mod rights;
 mod slips;
+mod spread;
 mod stale;
 mod sync;
 

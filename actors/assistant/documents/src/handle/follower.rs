@@ -4,18 +4,16 @@
 use std::sync::Arc;
 
 use futures::FutureExt;
-use troupe_store::{BlobId, StoreError, TreeChange, TreeFeed};
+use troupe_store::{StoreError, TreeChange, TreeFeed};
 
 use crate::handle::DocumentsContext;
-use crate::index::IndexSegment;
-use crate::view::{DocumentsView, LoadedSegments};
+use crate::view::DocumentsView;
 
 /// What the next view is made from. Views are published under its lock, so none replaces a newer one.
 pub(crate) struct RecordFollower {
     feed: TreeFeed,
     /// Changes were taken from the feed, but could not be read.
     has_lost_changes: bool,
-    pub segments: LoadedSegments,
 }
 
 impl RecordFollower {
@@ -23,7 +21,6 @@ impl RecordFollower {
         Self {
             feed,
             has_lost_changes: false,
-            segments: LoadedSegments::new(),
         }
     }
 }
@@ -37,32 +34,23 @@ impl DocumentsContext {
             change = Some(TreeChange::Everything);
         }
         let Some(change) = change else { return Ok(()) };
-        let view = self.read_view(change, &follower.segments);
+        let view = self.read_view(change);
         follower.has_lost_changes = view.is_err();
         self.publish(view?);
         Ok(())
     }
 
-    fn read_view(&self, change: TreeChange, segments: &LoadedSegments) -> Result<DocumentsView, StoreError> {
+    fn read_view(&self, change: TreeChange) -> Result<DocumentsView, StoreError> {
         let before = self.view.load_full();
         let TreeChange::Keys(keys) = change else {
             let (documents, collections) = self.tools.trees.read()?;
-            return Ok(before.renewed(documents, collections, segments));
+            return Ok(before.renewed(documents, collections));
         };
         let mut view = DocumentsView::clone(&before);
         for key in &keys {
-            view.take(self.tools.trees.changed(key)?, segments);
+            view.take(self.tools.trees.changed(key)?);
         }
         Ok(view)
-    }
-
-    /// Publishes a view in which the documents of these segments can be searched.
-    pub fn add_segments(&self, loaded: Vec<(BlobId, Arc<IndexSegment>)>) {
-        let mut follower = self.follower.lock();
-        follower.segments.extend(loaded);
-        let mut view = DocumentsView::clone(&self.view.load());
-        view.load(&follower.segments);
-        self.publish(view);
     }
 
     /// Has this node confirm a change only when the view shows it.

@@ -24,7 +24,6 @@ use troupe_protocol::capacity::Capacity;
 use troupe_protocol::document::{Attachment, CollectionName, Document, DocumentId};
 use troupe_protocol::id::ActorPath;
 use troupe_protocol::time::Timestamp;
-use troupe_runtime::blocking;
 use troupe_runtime::{ChildSpec, Deadline, Mailbox, System};
 use troupe_store::{BlobId, Store, StoreError, TypedTree};
 
@@ -33,11 +32,11 @@ use super::DocumentsActor;
 use super::databases::TableDatabases;
 use super::error::DocumentError;
 use super::files::{self, DocumentFiles};
-use super::index::IndexSegment;
 use super::meaning::{PassageIndex, PassageSearch};
 use super::parser_process::DocumentParser;
 use super::record::{DocumentRecord, DocumentTrees, ProcessingStage};
-use super::view::{DocumentEntry, DocumentsView, LoadedSegments};
+use super::segments::SegmentStore;
+use super::view::{DocumentEntry, DocumentsView};
 use super::work::{ProcessingDependencies, ReadPicture};
 use crate::handle::upload::Uploads;
 use crate::remove_passed;
@@ -67,6 +66,8 @@ pub struct DocumentServices {
     /// Knows the other nodes.
     pub cluster: ClusterHandle,
     pub capacity: Capacity,
+    /// The budget of memory for indexes.
+    pub index_bytes_max: usize,
     /// Knows the users, groups and keys that collections name.
     pub policy: PolicyHandle,
 }
@@ -115,19 +116,10 @@ impl DocumentsContext {
 }
 
 impl BlobOwner for DocumentsContext {
-    /// The records decide. The view may lag behind them, and still use the earlier text of a document that was read again.
-    fn needed(&self) -> Result<HashSet<BlobId>, BlobError> {
-        self.recorded.read(|by_key| {
-            let mut needed: HashSet<BlobId> = by_key.values().flatten().cloned().collect();
-            for (id, entry) in &self.view.load_full().documents {
-                for blob in entry.blobs() {
-                    if !needed.contains(blob) && by_key.contains_key(&id.to_string()) {
-                        needed.insert(blob.clone());
-                    }
-                }
-            }
-            needed
-        })
+    /// The records decide, because the view may lag behind them.
+    fn placed(&self) -> Result<HashSet<BlobId>, BlobError> {
+        self.recorded
+            .read(|by_key| by_key.values().flatten().cloned().collect())
     }
 }
 
@@ -185,14 +177,22 @@ impl DocumentsHandle {
             reranker,
             cluster,
             capacity,
+            index_bytes_max,
             policy,
         } = services;
+        let files = DocumentFiles {
+            blobs: blobs.clone(),
+            cluster: cluster.clone(),
+        };
         let tools = ProcessingDependencies {
             trees: DocumentTrees::open(&store),
-            files: DocumentFiles {
-                blobs: blobs.clone(),
-                cluster: cluster.clone(),
-            },
+            segments: SegmentStore::new(
+                files.clone(),
+                Arc::clone(&passages),
+                embedder.clone(),
+                index_bytes_max,
+            ),
+            files,
             parser_process,
             read_picture,
             embedder,
@@ -205,7 +205,7 @@ impl DocumentsHandle {
             policy,
             ..DocumentsView::default()
         };
-        let view = empty.renewed(documents, collections, &LoadedSegments::new());
+        let view = empty.renewed(documents, collections);
         let shared = Arc::new(DocumentsContext {
             former_files: files::open_former_tree(&store)?,
             recorded: tools.trees.recorded_blobs(),
@@ -456,21 +456,19 @@ impl DocumentsHandle {
         Ok(())
     }
 
-    /// The index of a version, which is read from the disk if the version has been replaced.
-    pub(super) async fn index_of(
+    /// A version with its index, if it has one.
+    pub(super) async fn with_index(
         &self,
         entry: &DocumentEntry,
-    ) -> Result<Option<Arc<IndexSegment>>, DocumentError> {
-        let Some(derived) = entry.derived() else {
-            return Ok(entry.segment.clone());
-        };
-        if entry.record.is_present() {
-            return Ok(entry.segment.clone());
+    ) -> Result<Arc<DocumentEntry>, DocumentError> {
+        let mut entry = entry.clone();
+        if let Some(derived) = entry.record.derived() {
+            let segments = &self.shared.tools.segments;
+            let loaded = segments.load(&segments.describe(derived)).await;
+            entry.segment =
+                Some(loaded.map_err(|_| DocumentError::IndexUnavailable(entry.record.cited_name()))?);
         }
-        let deadline = Deadline::within(FETCH_TIMEOUT);
-        let bytes = self.shared.tools.files.get(&derived.segment, deadline).await?;
-        let read = blocking(move || IndexSegment::from_bytes(&bytes)).await;
-        Ok(read.ok().flatten().map(Arc::new))
+        Ok(Arc::new(entry))
     }
 
     /// A document that passes a check. Waits for a document that another node has just accepted.

@@ -143,9 +143,7 @@ impl DocumentWriter<'_> {
             let has_other_encoding =
                 record.media_type.contains(CHARSET) && same.media_type != record.media_type;
             if !has_failed && !has_other_encoding {
-                let entry = self.documents.view().documents.get(&same.id).cloned();
-                let is_loaded = entry.is_some_and(|entry| entry.segment.is_some());
-                return Ok(answer_for(&same, is_loaded, new.file).await);
+                return Ok(answer_for(&same, new.file).await);
             }
             // A restored backup may have lacked the file.
             self.documents
@@ -155,7 +153,7 @@ impl DocumentWriter<'_> {
                 .keep_as(&record.file, new.file.clone())
                 .await?;
             if let Some(renewed) = self.start_over(&same, &record.media_type).await? {
-                return Ok(answer_for(&renewed, false, new.file).await);
+                return Ok(answer_for(&renewed, new.file).await);
             }
         }
         let format = self.documents.shared.cluster.membership().format();
@@ -276,7 +274,7 @@ impl DocumentWriter<'_> {
         let trees = &self.documents.shared.tools.trees;
         let stored = trees.add(&record, replacement, admit).await?;
         self.documents.shared.refresh_view()?;
-        Ok(answer_for(&stored, false, file).await)
+        Ok(answer_for(&stored, file).await)
     }
 
     /// Counts a new document against the limits for as long as the result is held. Other nodes see it only once it is stored.
@@ -361,8 +359,8 @@ impl DocumentWriter<'_> {
 }
 
 /// The document for the answer to its upload. A caller may never ask again, so it names the encoding before the file is read.
-async fn answer_for(record: &DocumentRecord, is_loaded: bool, file: Bytes) -> Document {
-    let mut document = record.shown(is_loaded);
+async fn answer_for(record: &DocumentRecord, file: Bytes) -> Document {
+    let mut document = record.shown();
     if record.derived().is_none() {
         let kind = record.kind();
         let charset = record.charset().map(str::to_owned);

@@ -6,10 +6,11 @@
 //!
 //! # Layout
 //! - [`segment`]: what is known of a document's passages; `words`: theirs; `vectors`: their meaning
-//! - `stored`: a segment as bytes
+//! - `stored`: a segment as bytes; [`projection`]: the small part of it that one question needs
 //! - [`search`]: the ranking; [`named`]: among similar documents; [`whole`]: the rest of the document that a question names
 
 pub mod named;
+pub mod projection;
 pub mod search;
 pub mod segment;
 mod stored;

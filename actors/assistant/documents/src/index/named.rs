@@ -67,12 +67,7 @@ pub fn promote(
     segments: &[&IndexSegment],
     question: &SearchQuery,
 ) -> Vec<SubjectWords> {
-    let written = question.text.split(|letter: char| !letter.is_alphanumeric());
-    let mut words = Vec::new();
-    for written in written.filter(|written| !written.is_empty()).take(WORDS_MAX) {
-        let terms = terms(written).collect();
-        words.push(QuestionWord { written, terms });
-    }
+    let words = words_of(question);
     let documents = best_documents(segments, &words, question);
     let top = found.first().map_or(0.0, |first| first.score);
     let mut subjects = Vec::new();
@@ -105,6 +100,27 @@ pub fn promote(
     }
     found.sort_by(|one, other| other.score.total_cmp(&one.score));
     subjects
+}
+
+/// The segments of which [`promote`] needs more than a projection.
+pub fn candidates(segments: &[&IndexSegment], question: &SearchQuery) -> Vec<usize> {
+    let best = best_documents(segments, &words_of(question), question);
+    best.into_iter().map(|(at, _)| at).collect()
+}
+
+/// The terms that [`promote`] looks for in all segments.
+pub(super) fn terms_of(question: &SearchQuery) -> impl Iterator<Item = TermHash> {
+    words_of(question).into_iter().flat_map(|word| word.terms)
+}
+
+fn words_of(question: &SearchQuery) -> Vec<QuestionWord<'_>> {
+    let written = question.text.split(|letter: char| !letter.is_alphanumeric());
+    let mut words = Vec::new();
+    for written in written.filter(|written| !written.is_empty()).take(WORDS_MAX) {
+        let terms = terms(written).collect();
+        words.push(QuestionWord { written, terms });
+    }
+    words
 }
 
 /// The documents with the most and the rarest of these words in their address or passages, each with its share of what the first has.
@@ -161,7 +177,7 @@ fn count_shared(one: &[TermHash], other: &[TermHash]) -> usize {
     shared
 }
 
-fn sample(segment: &IndexSegment) -> &[TermHash] {
+pub(super) fn sample(segment: &IndexSegment) -> &[TermHash] {
     let terms = &segment.words.terms;
     &terms[..terms.len().min(SAMPLE_TERMS)]
 }

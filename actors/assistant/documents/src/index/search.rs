@@ -53,7 +53,7 @@ pub struct SearchQuery {
     pub(super) text: String,
     terms: Vec<TermHash>,
     synonyms: Vec<TermHash>,
-    vector: Option<Vec<i16>>,
+    pub(super) vector: Option<Vec<i16>>,
     /// Of each segment that is searched; empty if addresses do not count.
     addresses: Arc<[AddressTerms]>,
 }
@@ -389,8 +389,13 @@ struct BestPassages {
 impl BestPassages {
     fn offer_all(&mut self, segment: usize, words: &[f32], of: &IndexSegment, question: Option<&[i16]>) {
         let cosines = question.and_then(|question| of.vectors.cosines(question));
-        let has_cosines = cosines.is_some();
-        let cosines = cosines.into_iter().flatten().chain(std::iter::repeat(0.0));
+        let has_cosines = cosines.is_some() || !of.cosine_bits.is_empty();
+        let projected = of.cosine_bits.iter().copied().map(f32::from_bits);
+        let cosines = cosines
+            .into_iter()
+            .flatten()
+            .chain(projected)
+            .chain(std::iter::repeat(0.0));
         for (passage, (words, cosine)) in words.iter().copied().zip(cosines).enumerate() {
             let candidate = candidate(segment, passage, words, cosine);
             if has_cosines {

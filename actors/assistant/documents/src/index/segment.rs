@@ -62,6 +62,8 @@ pub struct IndexSegment {
     pub(super) vectors: PassageVectors,
     /// The image features of a picture; empty for other documents.
     pub(super) look: Vec<i16>,
+    /// In a [projection](super::projection), in place of the vectors: the bits of each passage's cosine with the question.
+    pub(super) cosine_bits: Vec<u32>,
 }
 
 /// A [`PassageLocation`] in compact form.
@@ -147,12 +149,12 @@ impl IndexSegment {
 
     /// How many passages there are.
     pub fn len(&self) -> usize {
-        self.places.len()
+        self.words.lengths.len()
     }
 
     /// Whether there are none.
     pub fn is_empty(&self) -> bool {
-        self.places.is_empty()
+        self.words.lengths.is_empty()
     }
 
     /// Whether there are rows of tables: their headings end with the names of the columns.

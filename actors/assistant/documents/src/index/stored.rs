@@ -1,5 +1,5 @@
 //! A segment as bytes: a mark, the length of each list, then the lists, little end first; last, for pictures, what they look like.
-//! Reading one is little more than copying it, so that a node with many documents starts fast.
+//! Reading one is little more than copying it, so that a search can load what it needs.
 
 use super::segment::{IndexSegment, StoredPlace};
 use super::vectors::PassageVectors;
@@ -90,6 +90,7 @@ impl IndexSegment {
                 numbers: rest.list(numbers, i16::from_le_bytes)?,
             },
             look: rest.list(rest.0.len() / size_of::<i16>(), i16::from_le_bytes)?,
+            cosine_bits: Vec::new(),
         };
         let has_all_vectors = numbers == 0 || numbers == dimensions.checked_mul(places)?;
         (rest.0.is_empty() && has_all_vectors && segment.words.is_sound()).then_some(segment)

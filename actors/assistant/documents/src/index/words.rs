@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use serde::{Deserialize, Serialize};
 use troupe_words::analysis;
 use troupe_words::analysis::RepeatedWords;
 use troupe_words::letters::in_english_letters;
@@ -11,14 +12,14 @@ use troupe_words::letters::in_english_letters;
 pub type TermHash = u32;
 
 /// How often a passage has a term.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Posting {
     pub passage: u16,
     pub count: u8,
 }
 
 /// An immutable inverted index.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InvertedIndex {
     pub terms: Vec<TermHash>,
     /// For each term, and one beyond: where its postings begin.

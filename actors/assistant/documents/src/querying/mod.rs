@@ -90,7 +90,10 @@ pub(super) type QueriedDocument = (String, Arc<DocumentEntry>);
 fn may_have_tables(entry: &DocumentEntry) -> bool {
     !matches!(entry.record.kind(), Kind::Text | Kind::Picture)
         && !matches!(entry.record.stage, ProcessingStage::Failed { .. })
-        && entry.segment.as_ref().is_none_or(|segment| segment.has_tables())
+        && entry
+            .record
+            .derived()
+            .is_none_or(|derived| derived.has_tables != Some(false))
 }
 
 /// The first of some names.

@@ -73,6 +73,7 @@ impl DocumentTables<'_> {
         table: &Table,
         source: &TableSource,
     ) -> Result<(), DocumentError> {
+        let entry = &self.documents.with_index(entry).await?;
         let mut described = described(table, json!(source));
         let mut doubts = table.with_pages(&table.doubts, |at| entry.page_at(at));
         // A fault in such a file is a fault in its rows.

@@ -130,6 +130,8 @@ pub struct DerivedFiles {
     /// Whether its images were not read because no running node had the model.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub lacks_images: bool,
+    /// Whether its passages have rows of tables. Absent in the records of earlier releases, until their terms are renewed.
+    pub has_tables: Option<bool>,
 }
 
 impl ProcessingStage {
@@ -383,14 +385,13 @@ impl DocumentRecord {
         }
     }
 
-    /// As people see it, without the user: only the access policy knows the users. `is_loaded`: whether this node can search it.
-    pub fn shown(&self, is_loaded: bool) -> Document {
+    /// As people see it, without the user: only the access policy knows the users.
+    pub fn shown(&self) -> Document {
         let (status, progress) = match &self.stage {
             ProcessingStage::Unread => (DocumentStatus::Reading, 0.0),
             // The first half of the work, and the second.
             ProcessingStage::Reading { progress } => (DocumentStatus::Reading, progress / 2.0),
             ProcessingStage::Indexing { progress, .. } => (DocumentStatus::Indexing, 0.5 + progress / 2.0),
-            ProcessingStage::Ready(_) if !is_loaded && self.is_present() => (DocumentStatus::Indexing, 0.99),
             ProcessingStage::Ready(_) => (DocumentStatus::Ready, 1.0),
             ProcessingStage::Failed { .. } => (DocumentStatus::Failed, 1.0),
         };

@@ -142,7 +142,12 @@ async fn a_stored_text_with_decomposed_letters_is_indexed_again() {
     let text = "Die Ku\u{308}ndigungsfrist ist kurz.";
     let earlier = bed(&store).await;
     let added = earlier.add("vertrag.txt", text.as_bytes(), None, &ada).await;
-    let entry = Arc::clone(&earlier.documents.view().documents[&added.id]);
+    let view = earlier.documents.view();
+    let entry = earlier
+        .documents
+        .with_index(&view.documents[&added.id])
+        .await
+        .unwrap();
     earlier.root.shutdown().await;
     let place = entry.segment.as_ref().unwrap().place(0).unwrap();
     let split_at_mark = PassageText {

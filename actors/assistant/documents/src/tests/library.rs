@@ -173,7 +173,7 @@ async fn a_version_replaces_the_former_one_which_citations_still_open() {
         (old.status, old.replaced_by),
         (DocumentStatus::Ready, Some(second.id))
     );
-    assert!(bed.documents.view().documents[&first.id].segment.is_none());
+    assert_eq!(bed.documents.view().searchable().count(), bed.documents.count());
     let cited = bed
         .documents
         .searcher()

@@ -35,17 +35,15 @@ impl ProcessingJob<'_> {
         }
     }
 
-    /// Vectors of the same text in another document are reused.
+    /// Vectors of the same text in another document are reused, if its index is in memory.
     async fn vectors_of(&self, passages: &[PassageText], view: &DocumentsView) -> Option<PassageVectors> {
         let mut wanted: HashMap<u64, Option<Vec<i16>>> =
             passages.iter().map(|passage| (passage.digest(), None)).collect();
         for entry in view.documents.values() {
             let is_missing = |digest| wanted.get(&digest).is_some_and(Option::is_none);
-            if entry
-                .segment
-                .as_ref()
-                .is_none_or(|segment| !segment.has_any(is_missing))
-            {
+            let derived = entry.record.derived();
+            let loaded = derived.and_then(|derived| self.tools.segments.in_memory(&derived.segment));
+            if loaded.is_none_or(|segment| !segment.has_any(is_missing)) {
                 continue;
             }
             // Read from the disk: a node that uses a vector server does not hold the vectors in memory.

@@ -1,7 +1,8 @@
 //! Blobs with copies on three nodes, for contents that are too large for the log.
 //!
 //! No record says where the copies are. The digest ranks the nodes, and the first three that can store a blob have it. A reader asks in
-//! the same order. The copies stay while a replicated [`BlobReference`] names the blob.
+//! the same order. The copies stay while a replicated [`BlobReference`] names the blob, or an owner has it
+//! [placed](crate::BlobOwner::placed).
 //!
 //! # Layout
 //! - here: references, and reading; `cache`: what was lately read from other nodes
@@ -23,6 +24,8 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::Notify;
+use troupe_protocol::cluster::MemberState;
+use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::RecordChange;
@@ -148,10 +151,38 @@ impl<'a> BlobReplicas<'a> {
         self.service.read_from(id, &nodes, deadline).await
     }
 
-    /// All blobs that references name. Blocks.
+    /// Those of these blobs that belong on this node. Release 0.6 expects every node to have all.
+    pub fn placed_here(self, mut ids: HashSet<BlobId>) -> HashSet<BlobId> {
+        let layout = self.layout();
+        if self.is_supported() && layout.nodes.len() > layout.wanted() {
+            let own = self.service.0.cluster.node_id();
+            let is_own = |node: &layout::ReplicaNode| node.id == own;
+            ids.retain(|id| layout.ranked(id)[..layout.wanted()].iter().any(is_own));
+        }
+        ids
+    }
+
+    /// For each blob, the running node that is most likely to have it.
+    pub fn first_holders<'b>(self, ids: impl Iterator<Item = &'b BlobId>) -> Vec<Option<NodeId>> {
+        let layout = self.layout();
+        let first = |id| {
+            layout
+                .by_availability(id)
+                .into_iter()
+                .find(|node| node.state != MemberState::Down)
+        };
+        ids.map(|id| Some(first(id)?.id)).collect()
+    }
+
+    /// All blobs that references and owners name. Blocks.
     fn referenced(self) -> Result<HashSet<BlobId>, BlobError> {
         let references = &self.state().references;
-        references.read(|by_key| by_key.values().cloned().collect())
+        let mut referenced: HashSet<BlobId> = references.read(|by_key| by_key.values().cloned().collect())?;
+        let owners = self.service.0.owners.lock().clone();
+        for owner in owners {
+            referenced.extend(owner.upgrade().ok_or(BlobError::OwnersAbsent)?.placed()?);
+        }
+        Ok(referenced)
     }
 
     /// The blobs that a sweep leaves. Blocks.

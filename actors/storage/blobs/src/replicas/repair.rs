@@ -163,6 +163,9 @@ impl RepairPass<'_> {
 
 impl BlobReplicas<'_> {
     async fn pass(self, staying: Option<&BTreeSet<NodeId>>) -> Result<RepairCounts, BlobError> {
+        if !self.is_supported() {
+            return Ok(RepairCounts::default());
+        }
         let mut absences = self.state().repairing.lock().await;
         let layout = self.layout();
         let pass = RepairPass {

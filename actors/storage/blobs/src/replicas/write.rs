@@ -8,6 +8,7 @@ use futures::stream::FuturesUnordered;
 use tokio::time::timeout;
 use troupe_protocol::cluster::{ClusterFormat, MemberState};
 use troupe_runtime::Deadline;
+use troupe_store::BlobId;
 
 use super::requests::INLINE_BYTES_MAX;
 use super::{BlobReference, BlobReplicas};
@@ -34,23 +35,33 @@ impl BlobReplicas<'_> {
     pub async fn store(self, content: Bytes) -> Result<BlobReference, BlobError> {
         let id = id_of(&content).await;
         let bytes = content.len() as u64;
-        let _offer = (content.len() > INLINE_BYTES_MAX).then(|| self.service.offer(&id, content.clone()));
+        self.store_as(&id, content.clone(), slow_after(&content) * SILENCES_MAX)
+            .await?;
+        self.state().cache.lock().put(&id, &content);
+        Ok(BlobReference { id, bytes })
+    }
+
+    /// As [`store`](Self::store), with the content's ID, and with this timeout for other nodes.
+    ///
+    /// # Errors
+    /// As there.
+    pub async fn store_as(self, id: &BlobId, content: Bytes, within: Duration) -> Result<(), BlobError> {
+        let _offer = (content.len() > INLINE_BYTES_MAX).then(|| self.service.offer(id, content.clone()));
         let layout = self.layout();
-        let mut nodes = layout.by_availability(&id);
+        let mut nodes = layout.by_availability(id);
         nodes.retain(|node| node.state != MemberState::Down);
         let mut untried = nodes.into_iter();
-        let slow_after = SLOW_AFTER.saturating_mul(1 + (bytes >> 20) as u32);
-        let deadline = Deadline::within(self.service.0.cluster.with_stall(slow_after * SILENCES_MAX));
+        let deadline = Deadline::within(self.service.0.cluster.with_stall(within));
         let mut asked = FuturesUnordered::new();
         let mut further = layout.wanted();
         let mut copies = 0;
         while copies < layout.wanted() {
             for node in untried.by_ref().take(further) {
-                asked.push(self.store_at(node.id, &id, content.clone(), deadline));
+                asked.push(self.store_at(node.id, id, content.clone(), deadline));
             }
             // In a larger cluster, this node may get no copy, and then could not repair the blob.
             let may_stop = copies >= layout.required && layout.nodes.len() == layout.wanted();
-            let silence = if may_stop { GRACE } else { slow_after };
+            let silence = if may_stop { GRACE } else { slow_after(&content) };
             match timeout(silence, asked.next()).await {
                 Ok(None) => break,
                 Err(_) if copies >= layout.required && untried.len() == 0 => break,
@@ -69,7 +80,10 @@ impl BlobReplicas<'_> {
         if copies < layout.wanted() {
             self.state().repair_due.notify_one();
         }
-        self.state().cache.lock().put(&id, &content);
-        Ok(BlobReference { id, bytes })
+        Ok(())
     }
+}
+
+fn slow_after(content: &[u8]) -> Duration {
+    SLOW_AFTER.saturating_mul(1 + (content.len() >> 20) as u32)
 }
