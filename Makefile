@@ -133,10 +133,11 @@ test-kubernetes: ## install and upgrade the Helm chart on a real control plane; 
 	$(if $(TROUPE_BIN),,$(CARGO) build --workspace --bins)
 	tests/.cache/kubernetes/bin/python -B tests/kubernetes/upgrades.py "$(or $(TROUPE_BIN),$(DEBUG_BIN))" $(RELEASED_COMMIT)
 
-faults: ## the long fault tests: 50 kills, 200 events for servers' files (HOMES_SEED, HOMES_EVENTS), 500 calls under kills (CALLS_SEED, CALLS_COUNT), pauses, partitions, disks slow and full, memory under mixed traffic (MEMORY_ROUNDS), ten minutes of the demo without a warning (DEMO_SECONDS); needs setup and build once
+faults: ## the long fault tests: 50 kills, two of five nodes destroyed under traffic, 200 events for servers' files (HOMES_SEED, HOMES_EVENTS), 500 calls under kills (CALLS_SEED, CALLS_COUNT), pauses, partitions, disks slow and full, memory under mixed traffic (MEMORY_ROUNDS), ten minutes of the demo without a warning (DEMO_SECONDS); needs setup and build once
 	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --no-fail-fast \
 	    --test cluster -- --ignored --test-threads=1 --skip replicas:: --skip homes::costs::
 	TROUPE_KILLS=200 TROUPE_POWER_CUTS=200 $(CARGO) test --workspace --lib -- tests::kill tests::power::compactions --skip log::
+	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --test assistant -- --ignored destroyed_nodes::
 	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --test operations -- --ignored demo::
 
 fuzz: ## ten minutes of words that no client or server has thought of, for the parsers of JSON-RPC and of headers; then damaged files
@@ -196,10 +197,10 @@ bench-local-models: ## what the models of another node add to a spoken answer, a
 	$(CARGO) build --workspace --bins --test assistant
 	TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory $(CARGO) test --workspace --test assistant -- --ignored --nocapture --test-threads=1 local_models::costs::
 
-bench-chats: ## what a turn with 40 kB of results costs each of one and of five nodes, beside the last release; builds that release once
+bench-chats: ## what a turn with 40 kB of results costs each of one, five and seven nodes, beside the last release, and searches beyond the budget of memory; builds that release once
 	[ -x "$(RELEASED)" ] || tests/released $(RELEASED_COMMIT) "$(RELEASED)"
 	$(CARGO) build --workspace --bins --test assistant
-	TROUPE_RELEASED="$(RELEASED)" TROUPE_BIN="$(DEBUG_BIN)" $(CARGO) test --workspace --test assistant -- --ignored --nocapture content_costs::
+	TROUPE_RELEASED="$(RELEASED)" TROUPE_BIN="$(DEBUG_BIN)" $(CARGO) test --workspace --test assistant -- --ignored --nocapture --test-threads=1 content_costs:: library::spread::
 
 bench-model: ## how many of twenty questions a small real model answers from 90 tools, bare and beside the last release; builds that release once
 	tests/setup npm pypi models granite

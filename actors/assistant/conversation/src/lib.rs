@@ -1,7 +1,7 @@
 //! Conversations: one actor each, under one supervisor, from the question to the answer.
 //!
-//! State is **owned** and replicated: a step is on the disk of a majority before anyone hears of it, and before a call that may change
-//! something follows. If the actor or the node stops in the middle of a turn, the next actor continues after the last stored step. A tool
+//! State is **owned** and replicated: a question and an answer are on the disks of a majority before anyone hears of them, and each
+//! step before a call that may change something follows. If the actor or the node stops in the middle of a turn, the next actor continues after the last stored step. A tool
 //! call that may have had effects is reported instead of repeated, unless the tool says that a repeated call is harmless. For a long call,
 //! the next actor waits for the outcome.
 //!

@@ -75,7 +75,7 @@ async fn measure(name: &str, options: ClusterOptions, nodes: usize) {
 #[ignore = "a benchmark"]
 async fn a_turn_with_two_results_beside_the_last_release() {
     let released = PathBuf::from(std::env::var_os("TROUPE_RELEASED").expect("the released program"));
-    for nodes in [1, 5] {
+    for nodes in [1, 5, 7] {
         measure(
             "the last release",
             ClusterOptions::default().program(released.clone()),

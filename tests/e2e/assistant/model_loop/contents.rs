@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::{Api, Cluster, Node, eventually};
 
-use super::script::{Script, Step, calls, rows, texts};
+use super::script::{Script, Step, calls, follow_up, rows, texts};
 
 /// Its first result fits into a step, and its second does not.
 struct Chat {
@@ -197,4 +197,30 @@ async fn a_content_that_no_node_has_is_an_error_until_it_is_back() {
         fs::write(file, content).unwrap();
     }
     chat.assert_whole(&script, &node.api).await;
+}
+
+#[tokio::test]
+async fn a_turn_that_only_reads_has_one_entry_for_its_question_and_one_for_the_rest() {
+    let script = Script::start(200_000, 0).await;
+    let node = script.node().await;
+    let applied = async || {
+        node.api.get("/api/v1/cluster").await.ok()["log"]["applied"]
+            .as_u64()
+            .unwrap()
+    };
+    // Other work writes entries too, now and then.
+    let mut fewest = u64::MAX;
+    for _ in 0..5 {
+        script.restart([60, 61].map(|n| calls("lab__list_samples", json!({ "n": n }))));
+        script.then([Step::Says("Listed.")]);
+        let before = applied().await;
+        let answer = node.ask("list the samples").await;
+        fewest = fewest.min(applied().await - before);
+
+        script.restart([Step::Says("Yes.")]);
+        follow_up(&node, &answer, "Is that all?").await;
+        let results = texts(&script.last_request(), "tool");
+        assert!(results.len() == 2 && results.iter().all(|text| text.contains("Größe")));
+    }
+    assert_eq!(fewest, 2);
 }

@@ -1,7 +1,8 @@
 //! The loop that a language model leads, seen from the model's side: a stand-in records each request and replies by script.
 
 mod content_costs;
-mod contents;
+pub mod contents;
+mod destroyed_nodes;
 mod failures;
 mod offers;
 mod responses_api;

@@ -17,6 +17,7 @@ use troupe_store::StoreError;
 
 use super::forms::OpenForm;
 use super::steps::StepLog;
+use super::steps::holding::StepHolding;
 use super::work::{CallStart, wait_of};
 use super::{responding, work};
 use crate::error::ConversationError;
@@ -48,8 +49,7 @@ pub(crate) struct CurrentTurn {
     pub instructions: Option<String>,
     /// The language model that the person chose.
     pub model: Option<String>,
-    /// Whether it may go on before its steps are stored.
-    pub may_hold: bool,
+    pub holding: StepHolding,
     /// The size of the results that are kept beside the steps.
     pub kept_bytes: Arc<AtomicUsize>,
     pub principal: Principal,
@@ -117,7 +117,7 @@ impl ConversationActor {
                     for later in events.split_off(fitting(&events)).into_iter().rev() {
                         effects.push_front(TurnEffect::Write(later.step));
                     }
-                    if !self.log.hold(&events, ctx)
+                    if !self.log.hold(&events, ctx).await
                         && let Err(error) = self.log.write(events).await
                     {
                         return self.log.not_written(error, ctx);
@@ -149,7 +149,7 @@ impl ConversationActor {
             model,
             principal,
             is_resumed,
-            may_hold,
+            holding,
         } = turn;
         let within = self.shared.services.settings.turn_within;
         self.log.current = Some(CurrentTurn {
@@ -158,7 +158,7 @@ impl ConversationActor {
             scope,
             instructions,
             model,
-            may_hold,
+            holding,
             kept_bytes: Arc::default(),
             principal,
             work: Vec::new(),
@@ -234,7 +234,7 @@ pub(crate) struct PendingTurn {
     pub model: Option<String>,
     pub principal: Principal,
     pub is_resumed: bool,
-    pub may_hold: bool,
+    pub holding: StepHolding,
 }
 
 impl PendingTurn {
@@ -252,7 +252,7 @@ impl PendingTurn {
             model: details.model.clone(),
             principal,
             is_resumed: false,
-            may_hold: false,
+            holding: StepHolding::None,
         }
     }
 }
@@ -335,7 +335,7 @@ impl ConversationActor {
             model: unfinished.model,
             principal: unfinished.principal,
             is_resumed: true,
-            may_hold: false,
+            holding: StepHolding::None,
         };
         self.take(turn, said, ctx);
         let interruption = ContentStore::key(self.id, turn_id, ContentName::Interruption);

@@ -16,6 +16,7 @@ use super::replacing;
 use super::replacing::ReplacedTurns;
 use crate::error::ConversationError;
 use crate::messages::{ConversationMessage, ConversationReply, MessageDetails};
+use crate::service::steps::holding::StepHolding;
 use crate::service::steps::write_failures::WRITE_AGAIN_AFTER;
 use crate::state::{ApprovalChoice, ConversationState, TURNS_MAX};
 use troupe_router::responder::Response;
@@ -181,8 +182,14 @@ impl ConversationActor {
         };
         let has_model = self.shared.services.router.language_models().is_any();
         self.log.state.lead_by_model(has_model);
-        // A model streams its answer, which watchers can place only after the steps before it.
-        turn.may_hold = !has_model && replaced.is_none() && !self.log.state.approvals().has_waiting_calls();
+        if replaced.is_none() && !self.log.state.approvals().has_waiting_calls() {
+            // A model streams its answer, which watchers can place only after the steps before it.
+            turn.holding = if has_model {
+                StepHolding::Shown
+            } else {
+                StepHolding::Unseen
+            };
+        }
         let turn_id = turn.turn_id;
         self.take(turn, String::new(), ctx);
         self.log.asker = Some((reply, turn_id));
@@ -275,9 +282,10 @@ impl ConversationActor {
                 model,
                 kept,
             } if self.log.is_current(turn_id) => {
-                if let (Response::Calls { planned, .. }, Some(current)) = (&*response, &mut self.log.current)
+                if let Response::Calls { planned, .. } = &*response
+                    && planned.iter().any(|call| call.may_change || !call.safe_to_repeat)
                 {
-                    current.may_hold &= planned.iter().all(|call| call.safe_to_repeat && !call.may_change);
+                    self.log.stop_holding();
                 }
                 self.log.store_with_next_step(kept);
                 let effects = self.log.state.responded(*response, model, clock::now());
@@ -321,6 +329,10 @@ impl ConversationActor {
                 duration_ms,
             } if self.log.is_current(turn_id) => {
                 self.renew_limit_after(number, ctx);
+                // Further calls read a large result, or the stage of a script, from the store.
+                if kept.is_some() {
+                    self.log.stop_holding();
+                }
                 self.log.store_with_next_step(kept);
                 let effects = match outcome {
                     Ok(result) => self.log.state.call_answered(number, *result, duration_ms),
@@ -335,8 +347,8 @@ impl ConversationActor {
                 stage,
                 waiting,
             } if self.log.is_current(turn_id) => {
+                self.log.stop_holding();
                 if let Some(current) = &mut self.log.current {
-                    current.may_hold = false;
                     current.waiting_script = waiting.map(|waiting| (number, waiting));
                 }
                 self.log.store_with_next_step(Some(stage));

@@ -92,7 +92,7 @@ fn respond(log: &mut StepLog, task: ResponderTask, ctx: &Context<ConversationAct
         .then(|| thinking(log, current, Arc::clone(&turns)));
     let steps = log.state.steps_written();
     let has_looked = log.state.has_looked();
-    let held_memo = log.held.content.clone();
+    let contents = log.contents();
     let received = shared.received(id, log.state.turns());
     // A responder's reads show no form, but must use the same session of a server as the calls of the turn.
     let unanswered: FormAsker = Arc::new(|_: CallForm| ready(None::<FormReply>).boxed());
@@ -102,7 +102,7 @@ fn respond(log: &mut StepLog, task: ResponderTask, ctx: &Context<ConversationAct
             wait_for_servers(&shared.services.router).await;
         }
         let phrasebook = &*shared.services.phrasebook;
-        let contents = &shared.trees.contents;
+        let contents = &contents;
         let mut tools = shared.tools_in(id, &scope, &principal, received, deadline).await;
         tools.forms = forms;
         let mut model = model.map(|thinking| thinking(&tools));
@@ -111,12 +111,8 @@ fn respond(log: &mut StepLog, task: ResponderTask, ctx: &Context<ConversationAct
             ResponderTask::Respond { may_call } => {
                 let memo_turns = if model.is_none() { MEMO_TURNS } else { 0 };
                 let mut recent = turns.iter().rev().take(memo_turns);
-                let memo: Option<Value> = recent.find_map(|turn| {
-                    contents.get_or(
-                        &ContentStore::key(id, turn.id, ContentName::Memo),
-                        held_memo.as_ref(),
-                    )
-                });
+                let memo: Option<Value> =
+                    recent.find_map(|turn| contents.get(&ContentStore::key(id, turn.id, ContentName::Memo)));
                 let request = ResponderRequest {
                     turns: &turns,
                     memo: memo.as_ref(),
@@ -208,7 +204,7 @@ fn thinking(
         current.instructions.clone(),
     ];
     let conversation = log.id;
-    let contents = log.shared.trees.contents.clone();
+    let contents = log.contents();
     let limit = log.state.checks().limit_reached();
     let tokens_max = services.settings.context_tokens_max;
     let answer = AnswerStream {

@@ -38,8 +38,15 @@ impl ResultLookup<'_> {
         if let Some(kept) = self.find_result(&wanted, principal).await? {
             return Ok(kept);
         }
+        let trees = &self.conversations.shared.trees;
+        // A running turn may hold the step, and stores it when it is read. The conversations of other people refuse that.
+        for (conversation, turn) in trees.unfinished()? {
+            if wanted.is_in(turn.turn_id) {
+                let _ = self.conversations.get(conversation, principal).await;
+            }
+        }
         // Another node may have written it a moment ago.
-        self.conversations.shared.trees.linearize().await?;
+        trees.linearize().await?;
         self.find_result(&wanted, principal).await?.ok_or_else(not_found)
     }
 

@@ -4,6 +4,7 @@
 //! The record that names it is written together with a step, so a value exists exactly if its step does.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use futures::stream::{self, BoxStream, StreamExt};
 use serde::de::DeserializeOwned;
@@ -29,6 +30,8 @@ const SHORT_BYTES_MAX: usize = 8 * 1024;
 /// A part fits into a record even if each of its bytes is escaped, and two fit into a write.
 const PART_BYTES_MAX: usize = 44 * 1024;
 const PARTS_PER_WRITE: usize = 2;
+/// A record with its key, without a text.
+const RECORD_BYTES: usize = 300;
 
 const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Replace, PersonalData::ErasedByOwner, Audit::None);
 
@@ -49,6 +52,21 @@ pub enum StoredContent {
 pub struct PreparedContent {
     key: String,
     record: ContentRecord,
+}
+
+impl PreparedContent {
+    pub(super) fn of_blob(key: String, reference: BlobReference) -> Self {
+        let record = ContentRecord::Blob(reference);
+        Self { key, record }
+    }
+
+    /// About what it adds to a write.
+    pub(crate) fn bytes(&self) -> usize {
+        match &self.record {
+            ContentRecord::Log(StoredContent::Text(text)) => RECORD_BYTES + text.len(),
+            ContentRecord::Log(StoredContent::Parts { .. }) | ContentRecord::Blob(_) => RECORD_BYTES,
+        }
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -81,6 +99,8 @@ pub(crate) struct ContentStore {
     store: Store,
     pub tree: ReplicatedTree<StoredContent>,
     pub blobs: ContentBlobs,
+    /// Values of held steps, oldest first.
+    unstored: Arc<[PreparedContent]>,
 }
 
 impl ContentStore {
@@ -89,7 +109,21 @@ impl ContentStore {
             store: store.clone(),
             tree: store.replicated(TREE, SCHEMA_VERSION, LIFE_CYCLE),
             blobs: ContentBlobs::open(store),
+            unstored: Arc::default(),
         }
+    }
+
+    /// Reads as if these values were written.
+    pub fn with_unstored(&self, unstored: &[PreparedContent]) -> Self {
+        Self {
+            unstored: unstored.into(),
+            ..self.clone()
+        }
+    }
+
+    fn unstored(&self, key: &str) -> Option<&ContentRecord> {
+        let latest = self.unstored.iter().rfind(|content| content.key == key);
+        latest.map(|content| &content.record)
     }
 
     pub fn key(id: ConversationId, turn: TurnId, name: ContentName) -> String {
@@ -116,8 +150,7 @@ impl ContentStore {
             && numbered(&key).is_some()
             && let Some(reference) = self.blobs.store(text.clone().into()).await
         {
-            let record = ContentRecord::Blob(reference);
-            return Ok(PreparedContent { key, record });
+            return Ok(PreparedContent::of_blob(key, reference));
         }
         if text.len() <= SHORT_BYTES_MAX {
             let record = ContentRecord::Log(StoredContent::Text(text));
@@ -167,7 +200,11 @@ impl ContentStore {
     where
         T: DeserializeOwned + Send + 'static,
     {
-        if let Some(reference) = self.blobs.reference(&key)? {
+        let reference = match self.unstored(&key) {
+            Some(ContentRecord::Blob(reference)) => Some(reference.clone()),
+            _ => self.blobs.reference(&key)?,
+        };
+        if let Some(reference) = reference {
             return self.blobs.read(&reference).await.map(Some);
         }
         let contents = self.clone();
@@ -187,16 +224,8 @@ impl ContentStore {
     /// A value that is in the log. Nothing if there is no such value, or if it is damaged: what a model reads can be made again from
     /// the steps.
     pub fn get<T: DeserializeOwned>(&self, key: &str) -> Option<T> {
-        self.get_or(key, None)
-    }
-
-    /// As [`get`](Self::get), as if `unstored` were written.
-    pub fn get_or<T: DeserializeOwned>(&self, key: &str, unstored: Option<&PreparedContent>) -> Option<T> {
-        let record = |key: &str| match unstored {
-            Some(PreparedContent {
-                key: own,
-                record: ContentRecord::Log(content),
-            }) if own == key => Some(content.clone()),
+        let record = |key: &str| match self.unstored(key) {
+            Some(ContentRecord::Log(content)) => Some(content.clone()),
             _ => self.tree.get(key).ok().flatten(),
         };
         let text = match record(key)? {
@@ -228,7 +257,11 @@ impl ContentStore {
             .tree
             .keys_with_prefix(&prefix)
             .chain(self.blobs.keys(&prefix));
-        let keys: BTreeSet<String> = keys.flatten().collect();
+        let unstored = self.unstored.iter().map(|content| content.key.clone());
+        let keys: BTreeSet<String> = keys
+            .flatten()
+            .chain(unstored.filter(|key| key.starts_with(&prefix)))
+            .collect();
         let with_turn = |key: String| match numbered(&key)? {
             (turn, kind) if kind == wanted => Some((turn.parse().ok()?, key.clone())),
             _ => None,

@@ -320,22 +320,22 @@ impl ConversationTrees {
         begun: Option<&UnfinishedTurn>,
         summarise: impl Fn(&mut ConversationRecord),
     ) -> Result<Option<ConversationRecord>, WriteError> {
-        self.put_steps_with(number, steps, begun, None, summarise).await
+        self.put_steps_with(number, steps, begun, &[], summarise).await
     }
 
-    /// As [`put_steps`](Self::put_steps), together with a value that belongs to them.
+    /// As [`put_steps`](Self::put_steps), together with the values that belong to them.
     pub(super) async fn put_steps_with(
         &self,
         number: usize,
         steps: &[FlowEvent],
         begun: Option<&UnfinishedTurn>,
-        content: Option<PreparedContent>,
+        contents: &[PreparedContent],
         summarise: impl Fn(&mut ConversationRecord),
     ) -> Result<Option<ConversationRecord>, WriteError> {
         let mut batch = RecordBatch::default();
         let (stored, references) = self.contents.extract_results(steps).await;
-        for (key, reference) in &references {
-            self.contents.blobs.put_into(&mut batch, key, reference)?;
+        for content in contents.iter().chain(&references) {
+            self.contents.put_into(&mut batch, content)?;
         }
         for (position, record) in StepsRecord::pack(&stored) {
             let first = &steps[position];
@@ -350,9 +350,6 @@ impl ConversationTrees {
             (Some(key), None) if is_over => self.unfinished.remove_into(&mut batch, &key),
             (Some(key), Some(begun)) if !is_over => self.unfinished.put_into(&mut batch, &key, begun)?,
             _ => {}
-        }
-        if let Some(content) = &content {
-            self.contents.put_into(&mut batch, content)?;
         }
         match steps.iter().find(|step| step.step.starts_work() || is_end(step)) {
             Some(step) => self.change_with(step.conversation_id, summarise, batch).await,

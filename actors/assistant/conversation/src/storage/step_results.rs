@@ -6,12 +6,11 @@ use std::borrow::Cow;
 use futures::future::join_all;
 use futures::stream::{self, StreamExt};
 use serde_json::{Value, json};
-use troupe_blobs::BlobReference;
 use troupe_protocol::event::{FlowEvent, FlowStep};
 use troupe_tools::results::is_error;
 
 use super::blobs::ContentUnavailable;
-use super::contents::{ContentName, ContentStore, INLINE_BYTES_MAX, READS_AT_ONCE};
+use super::contents::{ContentName, ContentStore, INLINE_BYTES_MAX, PreparedContent, READS_AT_ONCE};
 use crate::state::RESULT_BYTES_KEY;
 
 /// The key of a step's result, and the result.
@@ -28,10 +27,10 @@ fn result_of(event: &mut FlowEvent) -> Option<(String, &mut Value)> {
 
 impl ContentStore {
     /// The steps as they are stored, and the references that belong into the same write.
-    pub(super) async fn extract_results<'a>(
+    pub(crate) async fn extract_results<'a>(
         &self,
         steps: &'a [FlowEvent],
-    ) -> (Cow<'a, [FlowEvent]>, Vec<(String, BlobReference)>) {
+    ) -> (Cow<'a, [FlowEvent]>, Vec<PreparedContent>) {
         let has_result = |event: &FlowEvent| matches!(event.step, FlowStep::McpResponseReady { .. });
         if !steps.iter().any(has_result) {
             return (Cow::Borrowed(steps), Vec::new());
@@ -45,7 +44,7 @@ impl ContentStore {
                     let bytes = text.len();
                     let reference = self.blobs.store(text.into()).await?;
                     *result = stub(result, bytes);
-                    Some((key, reference))
+                    Some(PreparedContent::of_blob(key, reference))
                 });
             }
         }

@@ -1,8 +1,10 @@
 //! Steps that wait to share a write with the next ones.
 //!
-//! A write takes about three round trips between nodes and a sync on each. While the phrasebook leads a turn and its calls only read,
-//! nothing is lost if the turn is run again, so it goes on before its steps are stored. Neither the person who asked nor a watcher
-//! hears of a step before it is stored.
+//! A write takes about three round trips between nodes, and a sync and processor time on each. While the calls of a turn only read,
+//! nothing is lost if it is run again, so it goes on before its steps are stored.
+//!
+//! The phrasebook is quick: its whole turn shares one write, and no watcher hears of a step before that. A language model is slow: its
+//! question is stored first, and watchers then see each step at once.
 
 use std::time::Duration;
 
@@ -12,7 +14,7 @@ use troupe_protocol::event::{FlowEvent, FlowStep};
 use super::StepLog;
 use crate::ConversationMessage;
 use crate::service::actor::ConversationActor;
-use crate::storage::contents::PreparedContent;
+use crate::storage::contents::{ContentStore, PreparedContent};
 use troupe_cluster::ClusterHandle;
 use troupe_runtime::{Context, TimerHandle};
 
@@ -20,16 +22,32 @@ use troupe_runtime::{Context, TimerHandle};
 const HELD_TIME_MIN: Duration = Duration::from_millis(100);
 /// What distant nodes add: more than a call to a server on another node takes, and no more than the write that is saved.
 const HELD_ROUND_TRIPS: u32 = 3;
+/// How long a step waits that watchers have seen: the most work that a failure repeats.
+const SHOWN_HELD_TIME: Duration = Duration::from_secs(10);
 /// Leaves room in the write for the steps that end the wait.
 const HELD_BYTES_MAX: usize = 32 * 1024;
 
-/// Steps that are applied, but neither stored nor published.
+/// Whether a turn may go on before its steps are stored.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum StepHolding {
+    None,
+    /// Watchers hear of them once they are stored.
+    Unseen,
+    /// Watchers hear of them at once. The question is not held.
+    Shown,
+}
+
+/// Steps that are applied, but not stored.
 #[derive(Default)]
 pub(crate) struct BufferedSteps {
-    /// Each with the turn as it stood after the step.
-    pub steps: Vec<(FlowEvent, Turn)>,
+    /// As they will be stored.
+    pub steps: Vec<FlowEvent>,
     /// What is stored together with them.
-    pub content: Option<PreparedContent>,
+    pub contents: Vec<PreparedContent>,
+    /// What is stored together with the next step.
+    pub next_content: Option<PreparedContent>,
+    /// Those that watchers have not heard of, each with the turn as it stood after the step.
+    unseen: Vec<(FlowEvent, Turn)>,
     bytes: usize,
     timer: Option<TimerHandle>,
 }
@@ -38,16 +56,16 @@ impl BufferedSteps {
     /// Whether the question itself is among them.
     pub fn has_question(&self) -> bool {
         let first = self.steps.first();
-        first.is_some_and(|(event, _)| matches!(event.step, FlowStep::UserQueryReceived { .. }))
+        first.is_some_and(|event| matches!(event.step, FlowStep::UserQueryReceived { .. }))
     }
 
-    /// Ends the wait.
+    /// Ends the wait. Returns the steps that watchers have not heard of.
     pub fn release(&mut self) -> Vec<(FlowEvent, Turn)> {
-        let Self { steps, timer, .. } = std::mem::take(self);
+        let Self { unseen, timer, .. } = std::mem::take(self);
         if let Some(timer) = timer {
             timer.cancel();
         }
-        steps
+        unseen
     }
 }
 
@@ -62,23 +80,60 @@ fn held_time(cluster: &ClusterHandle) -> Duration {
 
 impl StepLog {
     /// Applies steps without storing them, if the turn allows that. Returns whether it did.
-    pub(crate) fn hold(&mut self, events: &[FlowEvent], ctx: &Context<ConversationActor>) -> bool {
-        let is_end = |event: &FlowEvent| matches!(event.step, FlowStep::AnswerReady { .. });
-        if !self.current.as_ref().is_some_and(|current| current.may_hold) || events.iter().any(is_end) {
+    pub(crate) async fn hold(&mut self, events: &[FlowEvent], ctx: &Context<ConversationActor>) -> bool {
+        let holding = self
+            .current
+            .as_ref()
+            .map_or(StepHolding::None, |current| current.holding);
+        let is_due = |event: &FlowEvent| {
+            matches!(event.step, FlowStep::AnswerReady { .. })
+                || (holding == StepHolding::Shown && event.step.starts_work())
+        };
+        if holding == StepHolding::None || events.iter().any(is_due) {
             return false;
         }
-        self.held.bytes += serde_json::to_vec(events).map_or(0, |json| json.len());
+        let (stored, references) = self.shared.trees.contents.extract_results(events).await;
+        let contents = references.iter().chain(&self.held.next_content);
+        self.held.bytes += contents.map(PreparedContent::bytes).sum::<usize>();
+        self.held.bytes += serde_json::to_vec(&stored).map_or(0, |json| json.len());
         if self.held.bytes > HELD_BYTES_MAX {
             return false;
         }
-        for event in events {
-            let turn = self.apply(event);
-            self.held.steps.extend(turn.map(|turn| (event.clone(), turn)));
+        self.held.contents.extend(references);
+        self.held.contents.extend(self.held.next_content.take());
+        for (event, stored) in events.iter().zip(stored.into_owned()) {
+            let Some(turn) = self.apply(event) else { continue };
+            self.held.steps.push(stored);
+            if holding == StepHolding::Shown {
+                self.announce(event.clone(), turn);
+            } else {
+                self.held.unseen.push((event.clone(), turn));
+            }
         }
         let cluster = &self.shared.services.cluster;
-        let due = || ctx.send_after(held_time(cluster), ConversationMessage::StepsDue);
-        self.held.timer.get_or_insert_with(due);
+        let time = || {
+            if holding == StepHolding::Shown {
+                SHOWN_HELD_TIME
+            } else {
+                held_time(cluster)
+            }
+        };
+        self.held
+            .timer
+            .get_or_insert_with(|| ctx.send_after(time(), ConversationMessage::StepsDue));
         true
+    }
+
+    /// The next step of the turn, and each later one, is stored before anything follows.
+    pub(crate) fn stop_holding(&mut self) {
+        if let Some(current) = &mut self.current {
+            current.holding = StepHolding::None;
+        }
+    }
+
+    /// The conversation's contents, with those of the held steps.
+    pub(crate) fn contents(&self) -> ContentStore {
+        self.shared.trees.contents.with_unstored(&self.held.contents)
     }
 
     pub(crate) async fn store_held(&mut self, ctx: &Context<ConversationActor>) {

@@ -72,8 +72,7 @@ impl StepLog {
         let Some(current) = &self.current else {
             return Ok(());
         };
-        let held = self.held.steps.iter().map(|(event, _)| event);
-        let events: Vec<FlowEvent> = held.chain(&new).cloned().collect();
+        let events: Vec<FlowEvent> = self.held.steps.iter().chain(&new).cloned().collect();
         let first = events.first().filter(|event| event.step.starts_work());
         let begun = first.map(|event| UnfinishedTurn {
             turn_id: event.turn_id,
@@ -84,11 +83,12 @@ impl StepLog {
             model: current.model.clone(),
         });
         let number = self.steps_stored();
-        let content = self.held.content.take();
+        let mut contents = self.held.contents.clone();
+        contents.extend(self.held.next_content.take());
         let summarise = self.summarise(&new);
         let trees = &self.shared.trees;
         let summarised = trees
-            .put_steps_with(number, &events, begun.as_ref(), content, summarise)
+            .put_steps_with(number, &events, begun.as_ref(), &contents, summarise)
             .await?;
         // Before the steps are published, so that a client that reads the list then finds it up to date.
         if let Some(record) = summarised {
@@ -123,9 +123,7 @@ impl StepLog {
     }
 
     pub(crate) fn store_with_next_step(&mut self, content: Option<PreparedContent>) {
-        if content.is_some() || self.held.steps.is_empty() {
-            self.held.content = content;
-        }
+        self.held.next_content = content;
     }
 
     pub(crate) fn event(&self, step: FlowStep) -> Option<FlowEvent> {

@@ -14,6 +14,7 @@ use troupe_store::WriteError;
 use super::StepLog;
 use crate::ConversationMessage;
 use crate::service::actor::ConversationActor;
+use crate::storage::contents::PreparedContent;
 
 /// The pause before the next attempt to store the end of a turn.
 pub(crate) const WRITE_AGAIN_AFTER: Duration = Duration::from_secs(5);
@@ -23,6 +24,7 @@ pub(crate) struct UnwrittenEnd {
     /// Which step of the turn the first is.
     number: usize,
     steps: Vec<FlowEvent>,
+    contents: Vec<PreparedContent>,
 }
 
 impl StepLog {
@@ -57,10 +59,10 @@ impl StepLog {
         let Some(event) = step.and_then(|step| self.event(step)) else {
             return;
         };
-        let held = self.held.steps.iter().map(|(event, _)| event);
         self.unwritten = Some(UnwrittenEnd {
             number: self.steps_stored(),
-            steps: held.chain([&event]).cloned().collect(),
+            steps: self.held.steps.iter().chain([&event]).cloned().collect(),
+            contents: self.held.contents.clone(),
         });
         ctx.send_after(WRITE_AGAIN_AFTER, ConversationMessage::EndDue);
         self.publish(vec![event]);
@@ -71,11 +73,19 @@ impl StepLog {
     /// # Errors
     /// When it still cannot be stored, or another node has continued the turn.
     pub(crate) async fn write_end(&mut self) -> Result<(), WriteError> {
-        let Some(UnwrittenEnd { number, steps }) = &self.unwritten else {
+        let Some(UnwrittenEnd {
+            number,
+            steps,
+            contents,
+        }) = &self.unwritten
+        else {
             return Ok(());
         };
         let summarise = self.summarise(&[]);
-        let written = self.shared.trees.put_steps(*number, steps, None, summarise);
+        let written = self
+            .shared
+            .trees
+            .put_steps_with(*number, steps, None, contents, summarise);
         match written.await {
             Ok(summarised) => {
                 self.unwritten = None;
