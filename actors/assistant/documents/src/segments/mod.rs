@@ -121,7 +121,8 @@ impl SegmentStore {
 
     /// Loads a segment ahead of its first search, if the budget has room.
     pub async fn preload(&self, stored: &StoredSegment) -> Result<(), SegmentUnavailable> {
-        let has_room = self.cache.lock().bytes() + self.estimated_bytes(stored) <= self.bytes_max;
+        // With a margin, so that segments whose estimates are too low are not read in vain with each pass.
+        let has_room = self.cache.lock().bytes() + self.estimated_bytes(stored) <= self.bytes_max / 10 * 9;
         if has_room {
             let segment = self.read_once(stored).await?;
             self.cache.lock().put_if_room(stored.id.clone(), segment);

@@ -3,7 +3,6 @@
 use super::*;
 use crate::attachments::{AttachmentContent, AttachmentReader};
 use crate::record::ChangedRecord;
-use crate::view::LoadedSegments;
 use troupe_reading::sql::query::RowLimit;
 
 impl Bed {
@@ -84,10 +83,7 @@ async fn a_sheet_is_queried_while_its_vectors_are_computed() {
         progress: 0.0,
         text: Some(text.clone()),
     };
-    view.take(
-        ChangedRecord::Document(Some(fees.id), Some(record)),
-        &LoadedSegments::new(),
-    );
+    view.take(ChangedRecord::Document(Some(fees.id), Some(record)));
     assert!(view.blobs().contains(&text));
     bed.documents.shared.publish(view);
 

@@ -3,6 +3,7 @@
 use base64::prelude::{BASE64_STANDARD, Engine};
 
 use super::*;
+use crate::index::IndexSegment;
 use crate::index::{PassageText, indexed};
 use crate::passages::DocumentText;
 use crate::record::DerivedFiles;
@@ -57,7 +58,7 @@ async fn read_again(bed: Bed, id: DocumentId) -> (Document, String) {
         let view = bed.documents.view();
         view.documents
             .get(&id)
-            .is_some_and(|entry| entry.is_loaded() && !entry.record.is_outdated())
+            .is_some_and(|entry| entry.derived().is_some() && !entry.record.is_outdated())
     };
     eventually(PATIENCE, is_read_again).await.unwrap();
     let ada = named("ada", Role::User);
@@ -158,6 +159,7 @@ async fn a_stored_text_with_decomposed_letters_is_indexed_again() {
     let stage = ProcessingStage::Ready(DerivedFiles {
         segment: tools.files.keep(segment.to_bytes().into()).await.unwrap(),
         terms_version: 0,
+        has_tables: None,
         ..entry.record.derived().unwrap().clone()
     });
     assert!(tools.trees.advance(&entry.record, stage).await.unwrap());
@@ -166,7 +168,7 @@ async fn a_stored_text_with_decomposed_letters_is_indexed_again() {
     let is_indexed_again = || {
         let view = bed.documents.view();
         let entry = &view.documents[&added.id];
-        entry.is_loaded() && !entry.record.has_outdated_terms()
+        !entry.record.has_outdated_terms() && entry.derived().unwrap().has_tables == Some(false)
     };
     eventually(PATIENCE, is_indexed_again).await.unwrap();
     for word in [
