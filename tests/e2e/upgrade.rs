@@ -215,7 +215,9 @@ async fn a_rolling_upgrade_loses_nothing() {
     assert!(said.contains(&skew), "{said}");
     eventually("the models of a released node", SETTLED_WITHIN, async || {
         let models = apis[0].get("/api/v1/cluster/models").await.ok();
-        (models["nodes"][2]["status"] == models["nodes"][0]["status"]).then_some(())
+        // The sizes differ, because the releases download different runtimes.
+        let is_same = |field| models["nodes"][2]["status"][field] == models["nodes"][0]["status"][field];
+        (is_same("state") && is_same("missing")).then_some(())
     })
     .await;
     let by_upgraded = write_records(&apis[0], "by-upgraded").await;

@@ -56,11 +56,11 @@ async fn catalogues_and_results_are_copied_in_both_directions() {
     let server = json!({ "name": "shop", "url": upstream.url });
     cluster.nodes[0].api.post("/api/v1/servers", &server).await.ok();
     let guard = ["guard", "set", "links", "--keep-results-over", "10000"];
-    cluster.nodes[0].cli(&guard).await.ok();
 
     // Each time, the writer is the only node of its release.
     for (upgraded, writer, name) in [(0, 0, "upgraded"), (1, 2, "released")] {
         replace_program(&mut cluster, upgraded, None).await;
+        cluster.nodes[0].cli(&guard).await.ok();
         let writer = &cluster.nodes[writer];
         add_catalog(writer, name).await;
         writer.wait_tools("shop").await;

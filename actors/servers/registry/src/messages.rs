@@ -18,13 +18,13 @@ use troupe_runtime::{AskError, Deadline, Mailbox, Reply};
 use troupe_store::Store;
 
 pub use self::sharing::SharingFacts;
-use crate::AccompanyingRecords;
 use crate::data_path::{CommandFiles, DataPaths};
 use crate::error::RegistryError;
 use crate::import::ImportContext;
 use crate::secrets::SecretSealer;
 use crate::soft_deleted::{SoftDeleted, SoftDeletedTree};
 use crate::state::Installation;
+use crate::state::accompanying::AccompanyingRecords;
 use crate::state::migration::UseSoFar;
 use crate::state::way_back::{FormerServer, TakenBack, WayBack};
 use crate::view::RegistryView;

@@ -1,7 +1,7 @@
 //! The registry's actor: performs what [`super::state`] decides.
 
-mod accompanying;
 mod importing;
+mod planning;
 mod registration;
 mod take_back;
 
@@ -20,9 +20,9 @@ use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, 
 use troupe_store::replicated::nudge;
 use troupe_store::{Store, StoreError, WriteError, retry_on_conflict};
 
-pub use self::accompanying::{AccompanyingRecords, RecordsByServer};
+use self::planning::{PlannedChange, plan_update};
+use self::registration::Secrets;
 pub(super) use self::registration::registration_of;
-use self::registration::{Secrets, missing_secrets, split};
 use crate::data_path::DataPaths;
 use crate::dependents::DependentRecords;
 use crate::draft::{self, seal};
@@ -32,6 +32,7 @@ use crate::messages::{
 };
 use crate::record::ServerRecord;
 use crate::secrets::SecretSealer;
+use crate::state::accompanying::{AccompanyingRecords, RecordsByServer};
 use crate::state::migration::UseSoFar;
 use crate::state::{RegistryChange, RegistryState, migration};
 use crate::storage::{ChangePart, RegistryStorage, StoredChanges};
@@ -172,42 +173,6 @@ pub(super) fn digest_of(record: &ServerRecord) -> Option<String> {
         Transport::Grpc { descriptors, .. } => Some(descriptors.as_ref()?.digest.clone()),
         _ => None,
     }
-}
-
-/// A change, and the secrets that are to be sealed for it.
-struct PlannedChange {
-    change: RegistryChange,
-    secrets: Secrets,
-    records: RecordsByServer,
-}
-
-impl From<RegistryChange> for PlannedChange {
-    fn from(change: RegistryChange) -> Self {
-        Self {
-            change,
-            secrets: Vec::new(),
-            records: Vec::new(),
-        }
-    }
-}
-
-fn plan_update(
-    state: &RegistryState,
-    name: &ServerName,
-    patch: &ServerPatch,
-    sealer: &dyn SecretSealer,
-) -> Result<PlannedChange, RegistryError> {
-    let record = state.get(name)?;
-    let draft = draft::patched_transport(name, record.operation.transport.as_ref(), patch)?;
-    let (transport, mut secrets) = split(name, draft, Some(record.revision + 1))?;
-    seal::check_references(transport.as_ref(), sealer)?;
-    let in_use = transport.as_ref().or(record.operation.transport.as_ref());
-    secrets.extend(missing_secrets(patch, in_use, sealer)?);
-    let change = state.update(name, patch, transport, clock::now())?;
-    Ok(PlannedChange {
-        secrets,
-        ..change.into()
-    })
 }
 
 impl RegistryActor {

@@ -4,6 +4,7 @@
 //! go. Nothing has happened until the change was stored and is given to [`RegistryState::apply`].
 //! `migration` gives a server of an earlier format today's defaults.
 
+pub(crate) mod accompanying;
 pub(crate) mod migration;
 pub(crate) mod way_back;
 
@@ -544,7 +545,7 @@ pub struct Installation {
     pub secrets: Vec<(SecretName, ClearText)>,
     /// Required inputs without a value. The server must not be saved with any.
     pub missing: Vec<SetupInput>,
-    pub accompanying: crate::AccompanyingRecords,
+    pub accompanying: accompanying::AccompanyingRecords,
     pub(super) manifest: ServerJson,
     /// For an upgrade: the revision of the server on which it is based.
     pub(super) replaces_revision: Option<u64>,

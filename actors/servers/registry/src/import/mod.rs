@@ -38,6 +38,7 @@ use crate::draft::DraftTransport;
 use crate::draft::missing::MissingValue;
 use crate::error::RegistryError;
 use crate::proposal::{EnteredValues, SandboxLimits};
+use crate::state::accompanying::AccompanyingRecords;
 use format::DetectedFormat;
 pub use listing::{ListedVersion, entries_in};
 pub(crate) use plan::plan;
@@ -63,7 +64,7 @@ pub struct ImportContext {
     pub sandbox_limits: SandboxLimits,
     /// The entries of the built-in catalogue.
     pub recipes: &'static [ServerJson],
-    pub accompanying: crate::AccompanyingRecords,
+    pub accompanying: AccompanyingRecords,
 }
 
 /// A server that was read.

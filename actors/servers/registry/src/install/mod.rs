@@ -28,6 +28,7 @@ use crate::import::name_hints;
 use crate::process;
 use crate::proposal::EnteredValues;
 use crate::state::Installation;
+use crate::state::accompanying::AccompanyingRecords;
 use corrections::Corrections;
 use distribution::Distribution;
 
@@ -127,7 +128,7 @@ impl Installation {
             },
             secrets: Vec::new(),
             missing: Vec::new(),
-            accompanying: crate::AccompanyingRecords::default(),
+            accompanying: AccompanyingRecords::default(),
             manifest: manifest.clone(),
             replaces_revision: None,
         };
@@ -167,7 +168,7 @@ impl Installation {
             operation: server.operation.clone(),
             secrets: Vec::new(),
             missing: Vec::new(),
-            accompanying: crate::AccompanyingRecords::default(),
+            accompanying: AccompanyingRecords::default(),
             manifest: ServerJson::clone(&server.manifest),
             replaces_revision: Some(replaces_revision),
         }

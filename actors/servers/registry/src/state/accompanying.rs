@@ -6,8 +6,8 @@ use std::sync::Arc;
 use troupe_protocol::server::ServerName;
 use troupe_store::RecordBatch;
 
+use super::{RegistryChange, RegistryState};
 use crate::error::RegistryError;
-use crate::state::{RegistryChange, RegistryState};
 
 pub type RecordsByServer = Vec<(ServerName, RecordBatch)>;
 type RecordSource = dyn Fn(Vec<ServerName>) -> Result<RecordsByServer, RegistryError> + Send + Sync;
@@ -24,7 +24,7 @@ impl AccompanyingRecords {
         Self(Some(Arc::new(source)))
     }
 
-    pub(super) fn of(
+    pub(crate) fn of(
         &self,
         change: &RegistryChange,
         before: &RegistryState,
