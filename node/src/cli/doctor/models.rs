@@ -36,7 +36,7 @@ async fn models_of_other_nodes(node: Option<&Target>) -> BTreeSet<String> {
         ModelFeature::Documents,
         ModelFeature::Images,
     ];
-    let answers = futures::future::join_all(features.map(|feature| ask(feature))).await;
+    let answers = futures::future::join_all(features.map(ask)).await;
     let nodes = answers.into_iter().flatten().flat_map(|cluster| cluster.nodes);
     let served = nodes.filter(|node| node.status.is_available);
     served.flat_map(|node| node.status.missing).collect()
