@@ -443,9 +443,9 @@ async fn a_large_result_is_a_link_that_its_caller_reads_at_every_node() {
         .await;
     assert!(!answer.text.contains(&text), "a result is for its caller");
 
-    eventually("a second node has the result", WITHIN, async || {
+    eventually("three nodes have the result", WITHIN, async || {
         let with_result = cluster.nodes.iter().filter(|node| has_blob_with(node, &text));
-        (with_result.count() == 2).then_some(())
+        (with_result.count() == 3).then_some(())
     })
     .await;
     cluster.kill(0).await;

@@ -21,9 +21,7 @@ pub enum BlobError {
         "{copies} of the {required} required nodes have stored the file. Start the other nodes, or free disk space"
     )]
     TooFewCopies { copies: usize, required: usize },
-    #[error(
-        "{files} files of chats and documents are on too few nodes. Start the other nodes, or free disk space"
-    )]
+    #[error("{files} stored files are on too few nodes. Start the other nodes, or free disk space")]
     NotReplicated { files: usize },
     /// Such a record may need any blob.
     #[error(

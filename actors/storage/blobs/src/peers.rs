@@ -1,6 +1,6 @@
 //! What nodes ask of each other: the content of a blob, and to store a copy.
 //!
-//! A copy has two topics, one for documents and one for results. Both are pinned.
+//! The two topics for copies, of documents and of results, serve clusters before format 7. Both are pinned.
 
 use std::fs::File;
 

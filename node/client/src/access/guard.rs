@@ -86,7 +86,7 @@ pub struct SetArgs {
     action: Option<GuardAction>,
     /// Shorten tool results above this size, in bytes, and add a link to the complete result.
     ///
-    /// The link works at every node for 50 minutes, while one of the two nodes with the result runs. The covered tools are
+    /// The link works at every node for 50 minutes, while one of the three nodes with the result runs. The covered tools are
     /// listed without `outputSchema`, so connected clients must list the tools again. Structured results of built-in tools
     /// stay whole; other shortened results have no `structuredContent`. Only the caller can read the link.
     #[arg(

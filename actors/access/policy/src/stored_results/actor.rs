@@ -22,7 +22,7 @@ use super::{CALLS_MAX, RESULT_BYTES_MAX, ResultsContext, ResultsError, ResultsHa
 const MAILBOX_MESSAGES_MAX: u32 = 64;
 const SETTLE_INTERVAL: Duration = Duration::from_secs(2);
 const EXPIRE_INTERVAL: Duration = Duration::from_secs(60);
-/// An expired record stays for this time, so that both of its nodes remove their files.
+/// An expired record stays for this time, so that all nodes remove their files.
 const REMOVED_AFTER: Duration = Duration::from_secs(150);
 const REMOVED_AT_ONCE_MAX: usize = 256;
 /// A younger call without a runner is on its way to one.
@@ -300,7 +300,7 @@ impl ResultsContext {
         }
     }
 
-    /// The record itself stays until both of its nodes have removed their files.
+    /// The record itself stays until all nodes have removed their files.
     pub(super) async fn expire(&self, id: LongCallId) {
         if let Err(error) = self.change(id, None, |call| call.expire(clock::now())).await {
             tracing::debug!(call = %id, %error, "cannot let a long call expire early");

@@ -1,8 +1,9 @@
-//! The content of stored results: a second node has a copy, so that it can be read when the node that made the call has stopped.
+//! Where the files of stored results are. From format 7 on, they are [replicated](troupe_blobs::BlobReplicas) as all other contents, until
+//! their records expire.
 //!
-//! The copy is made before the record names the file. If no node takes it in time, the record names the node for the copy, which
-//! fetches the content as soon as it sees the record. A file is needed until its record expires. Before one of the two nodes leaves the
-//! cluster, another node takes its place in the record.
+//! Release 0.6 asks only the two nodes that a record names. So during an upgrade, the copy is made before the record names the file. If no
+//! node takes it in time, the record names the node for the copy, which fetches the content as soon as it sees the record. Before one of
+//! the two nodes leaves the cluster, another node takes its place in the record.
 
 use std::collections::{BTreeSet, HashSet};
 use std::time::Duration;
@@ -52,7 +53,7 @@ impl NeededFile {
 }
 
 impl BlobOwner for ResultsContext {
-    fn needed(&self) -> Result<HashSet<BlobId>, BlobError> {
+    fn placed(&self) -> Result<HashSet<BlobId>, BlobError> {
         let now = clock::now();
         self.recorded.read(|by_key| {
             let files = by_key.values().flatten().filter(|file| file.until > now);
@@ -97,7 +98,7 @@ fn held_by(stored: &StoredResult, own: NodeId, staying: &BTreeSet<NodeId>) -> Op
     Some(stored)
 }
 
-/// Keeps the file of each result on two nodes.
+/// Finds the files of results, and keeps each on two nodes during an upgrade.
 #[derive(Clone, Copy)]
 pub struct ResultCopies<'a> {
     pub(super) context: &'a ResultsContext,
@@ -114,6 +115,9 @@ impl ResultCopies<'_> {
         leaving: NodeId,
         staying: &BTreeSet<NodeId>,
     ) -> Result<u64, ResultsError> {
+        if self.context.blobs.replicas().is_supported() {
+            return Ok(0);
+        }
         let now = clock::now();
         let records = self.context.records.scan_prefix("").filter_map(Result::ok);
         let records = records.filter(|(_, stored)| stored.is_on(leaving) && stored.expires_at > now);
@@ -215,6 +219,11 @@ impl ResultCopies<'_> {
     /// The file of a stored result: from this node, or from one that has it.
     pub(super) async fn file_of(self, stored: &StoredResult, deadline: Deadline) -> Option<Bytes> {
         let blob: BlobId = stored.blob.parse().ok()?;
+        let replicas = self.context.blobs.replicas();
+        if replicas.is_supported() {
+            let reading = tokio::time::timeout_at(deadline.instant(), replicas.read_once(&blob));
+            return reading.await.ok()?.ok();
+        }
         if let Ok(Some(content)) = self.context.blobs.read(&blob).await {
             return Some(content);
         }
@@ -224,6 +233,18 @@ impl ResultCopies<'_> {
             self.context.cluster.node_id(),
         );
         self.context.blobs.read_from(&blob, &nodes, deadline).await.ok()
+    }
+
+    /// Whether a file that cannot be read may return with a node.
+    pub(super) async fn may_return(self, stored: &StoredResult) -> bool {
+        let replicas = self.context.blobs.replicas();
+        match stored.blob.parse::<BlobId>() {
+            Ok(blob) if replicas.is_supported() => !replicas.is_lost(&blob).await,
+            _ => {
+                let membership = self.context.cluster.membership();
+                membership.members.keys().any(|node| stored.is_on(*node))
+            }
+        }
     }
 }
 

@@ -9,11 +9,11 @@
 //! - `reading`: the records that a caller sees; `requests`: what callers do with a call; `writing`: guarded writes
 //! - `callers`: beginning and joining a call; `run`: the changes of its runner; `outcome`: the file with its result
 //! - `changes`: later changes of the caller, which make a result out of date; `questions`: those of the server, for a later caller
-//! - `presence`: the callers and runners on each node; `copies`: the second copy of each file
+//! - `presence`: the callers and runners on each node; `copies`: the nodes with each file
 //! - `renames`: the present name of a record's server
 //! - `actor`: the actor, which handles deliveries, lost runners and expired records
 //!
-//! State: replicated (tree `stored_results`, which a restore leaves as it is). Files are on two nodes. Callers, progress and questions are
+//! State: replicated (tree `stored_results`, which a restore leaves as it is). Files are on three nodes. Callers, progress and questions are
 //! cached.
 
 mod actor;

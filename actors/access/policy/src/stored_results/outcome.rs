@@ -1,10 +1,12 @@
 //! The files of stored results: the outcome of a long call, or a result that a guard replaces with a link.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use tokio::time::Instant;
-use troupe_blobs::{BlobPins, EXPECTED_TIMEOUT, id_of};
+use troupe_blobs::{BlobError, BlobPins, EXPECTED_TIMEOUT, id_of};
 use troupe_outbound::{StructuredError, UpstreamError};
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::Code;
@@ -22,6 +24,9 @@ use ulid::Ulid;
 use super::record::{LongCallRecord, LongCallStage, READABLE_FOR, StoredResult};
 use super::{ResultsContext, ResultsError, ResultsHandle, copies};
 use crate::CallContext;
+
+/// For the other nodes to store a file. The caller waits meanwhile.
+const STORE_TIMEOUT: Duration = Duration::from_secs(6);
 
 /// What the request of a long call returns, and the era of the server that wrote it.
 #[derive(Debug, Clone)]
@@ -47,14 +52,14 @@ pub(super) struct OutcomeFile {
     pub bytes: u64,
     pub node: NodeId,
     pub copy: Option<NodeId>,
-    /// When the second of two nodes has stored it.
+    /// When enough nodes had stored it.
     copied_at: Option<Instant>,
     _pinned: BlobPins,
 }
 
 impl OutcomeFile {
-    /// Whether two nodes keep it long enough for another attempt to write its record.
-    pub fn is_on_two_nodes(&self) -> bool {
+    /// Whether enough nodes keep it long enough for another attempt to write its record.
+    pub fn is_safe(&self) -> bool {
         self.copied_at
             .is_some_and(|at| at.elapsed() < EXPECTED_TIMEOUT / 2)
     }
@@ -94,10 +99,9 @@ impl ResultsHandle {
             Some(StoredOutcome::Failure(era, error)) => (era, Err(error)),
             Some(StoredOutcome::StructuredFailure(era, error)) => (era, Err(error.into())),
             None => {
-                let membership = self.context.cluster.membership();
                 // The file of an unknown outcome only adds the reason.
                 let needs_file = call.state() != LongCallState::Unknown;
-                if needs_file && membership.members.keys().any(|node| record.is_on(*node)) {
+                if needs_file && self.context.copies().may_return(&record).await {
                     return Err(ResultsError::ResultUnreachable(id));
                 }
                 (Era::Modern, Err(self.context.without_result(call)))
@@ -161,22 +165,48 @@ impl ResultsHandle {
 }
 
 impl ResultsContext {
-    /// Writes the file of a result, and has it copied. If no node takes the copy now, one of them keeps trying when it sees the record.
+    /// Writes the file of a result on as many nodes as can take it now. Missing copies follow its record.
     async fn store_file(&self, id: &str, content: &str) -> Result<OutcomeFile, StoreError> {
         let file = file_with(id, content);
         let blob = id_of(&file).await;
-        let pinned = self.blobs.pin(std::slice::from_ref(&blob));
-        self.blobs.put(&blob, file).await?;
-        let node = self.cluster.node_id();
-        let copied = self.copies().have_copied(&blob).await;
-        Ok(OutcomeFile {
-            blob,
+        let mut stored = OutcomeFile {
             bytes: content.len() as u64,
-            node,
-            copy: copied.or_else(|| copies::nodes_for_copy(&self.cluster.membership(), node).pop()),
-            copied_at: copied.map(|_| Instant::now()),
-            _pinned: pinned,
-        })
+            node: self.cluster.node_id(),
+            copy: None,
+            copied_at: None,
+            _pinned: self.blobs.pin(std::slice::from_ref(&blob)),
+            blob,
+        };
+        let replicas = self.blobs.replicas();
+        if !replicas.is_supported() {
+            return self.store_on_two_nodes(stored, file).await;
+        }
+        match replicas.store_as(&stored.blob, file.clone(), STORE_TIMEOUT).await {
+            Ok(()) => stored.copied_at = Some(Instant::now()),
+            // It is better in the disk's reserve than lost.
+            Err(BlobError::TooFewCopies { copies: 0, .. }) => self.blobs.put(&stored.blob, file).await?,
+            Err(error) => tracing::debug!(%error, "a result has too few copies yet"),
+        }
+        Ok(stored)
+    }
+
+    /// During an upgrade. If no node takes the copy now, one of them keeps trying when it sees the record.
+    async fn store_on_two_nodes(
+        &self,
+        mut stored: OutcomeFile,
+        file: Bytes,
+    ) -> Result<OutcomeFile, StoreError> {
+        if let Err(error) = self.blobs.put(&stored.blob, file.clone()).await {
+            let _offered = self.blobs.offer(&stored.blob, file);
+            stored.copy = Some(stored.node);
+            stored.node = self.copies().have_copied(&stored.blob).await.ok_or(error)?;
+            return Ok(stored);
+        }
+        let copied = self.copies().have_copied(&stored.blob).await;
+        stored.copied_at = copied.map(|_| Instant::now());
+        stored.copy =
+            copied.or_else(|| copies::nodes_for_copy(&self.cluster.membership(), stored.node).pop());
+        Ok(stored)
     }
 
     /// Writes the file of an outcome, and has it copied. If no node stores it, the call still ends, and its result is lost.
@@ -194,24 +224,9 @@ impl ResultsContext {
             Err(error) => StoredOutcome::Failure(outcome.era, error),
         };
         let content = serde_json::to_string(&stored).ok()?;
-        match self.store_file(&id.to_string(), &content).await {
-            Ok(file) => return Some(file),
-            Err(error) => {
-                tracing::warn!(call = %id, %error, "cannot store the result of a long call on this node");
-            }
-        }
-        let file = file_with(&id.to_string(), &content);
-        let blob = id_of(&file).await;
-        let _offered = self.blobs.offer(&blob, file);
-        let node = self.copies().have_copied(&blob).await?;
-        Some(OutcomeFile {
-            blob,
-            bytes: content.len() as u64,
-            node,
-            copy: Some(self.cluster.node_id()),
-            copied_at: None,
-            _pinned: BlobPins::default(),
-        })
+        let file = self.store_file(&id.to_string(), &content).await;
+        file.inspect_err(|error| tracing::warn!(call = %id, %error, "cannot store the result of a long call"))
+            .ok()
     }
 
     /// The outcome of a call that has no file.

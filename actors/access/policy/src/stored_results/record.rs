@@ -21,9 +21,9 @@ pub(super) const CURRENT_FOR: Duration = Duration::from_secs(3 * 60);
 #[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct StoredResult {
-    /// A node that has the content: the one that made the call, until it leaves.
+    /// The node that made the call. Before format 7, it has the content, and is replaced when it leaves.
     pub node: NodeId,
-    /// The node that copies the content.
+    /// Before format 7: the node that copies the content.
     pub copy: Option<NodeId>,
     /// The file with the content; empty if there is none.
     pub blob: String,

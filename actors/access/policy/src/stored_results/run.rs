@@ -155,7 +155,7 @@ impl CallClaim {
                 tokio::time::sleep(RETRY_AFTER).await;
             }
             // Without a majority the copy may have failed, and files without a record are swept.
-            if file.as_ref().is_some_and(|stored| stored.is_on_two_nodes()) {
+            if file.as_ref().is_some_and(|stored| stored.is_safe()) {
                 continue;
             }
             file = context.store_outcome(self.id, outcome).await;

@@ -389,36 +389,53 @@ async fn the_record_of_an_ended_call_starts_the_copy() {
 }
 
 #[tokio::test]
-async fn a_result_is_on_a_second_node_before_its_call_ends() {
-    let net = Net::new(4, 4);
+async fn a_result_is_on_three_nodes_before_its_call_ends() {
+    let net = Net::new(5, 5);
     let mut beds = Vec::new();
-    for number in 0..3 {
+    for number in 0..5 {
         beds.push(Bed::on(net.node(number), DAY).await);
     }
-    let of_runner = Arc::clone(&beds[0].stored.context);
-    let answer = move |_, blob: &BlobId| {
-        assert_eq!(of_runner.index.count("unfinished/").unwrap(), 1);
-        assert_eq!(of_runner.here.lock().ending.len(), 1, "a stop waits for the copy");
-        of_runner.blobs.read_blocking(blob).unwrap()
-    };
-    beds.push(Bed::fetching(net.node(3), DAY, answer).await);
-    // Node 1 is dead, and node 2 cannot fetch files.
-    net.kill(1);
     let runner = &beds[0].stored.context;
-    let second = &beds[3].stored.context;
-    // The nodes are asked in random order.
-    for arguments in ["1", "2", "3", "4", "5", "6"] {
-        let key = beds[0].ended(arguments, 1).await.to_string();
-        let record = runner.records.get(&key).unwrap().unwrap();
-        assert_eq!(record.copy, Some(second.cluster.node_id()));
+    let holders = async |id: LongCallId| {
+        let record = runner.records.get(&id.to_string()).unwrap().unwrap();
         let blob: BlobId = record.blob.parse().unwrap();
-        assert!(second.store.blobs().contains(&blob).await);
+        let has_file = |bed: &&Bed| bed.stored.context.blobs.has(&blob);
+        beds.iter().filter(has_file).count()
+    };
+    net.kill(1);
+    // Each result has its own order of the nodes.
+    for arguments in ["1", "2", "3", "4", "5", "6"] {
+        assert_eq!(holders(beds[0].ended(arguments, 1).await).await, 3);
     }
 
-    net.kill(3);
+    (2..5).for_each(|number| net.kill(number));
     let id = beds[0].ended("7", 1).await;
+    assert_eq!(holders(id).await, 1);
     assert!(beds[0].reply(id).await.is_ok());
     assert!(runner.here.lock().ending.is_empty());
+}
+
+#[tokio::test]
+async fn a_result_is_lost_only_when_all_members_lack_it() {
+    let net = Net::new(2, 2);
+    let beds = [Bed::on(net.node(0), DAY).await, Bed::on(net.node(1), DAY).await];
+    let id = beds[0].ended("{}", 1).await;
+    let record = beds[0]
+        .stored
+        .context
+        .records
+        .get(&id.to_string())
+        .unwrap()
+        .unwrap();
+    for bed in &beds {
+        std::fs::remove_file(bed.stored.context.blobs.path(&record.blob.parse().unwrap())).unwrap();
+    }
+    let lost = beds[0].reply(id).await.unwrap_err();
+    assert!(lost.to_string().contains("its result is lost"), "{lost}");
+
+    net.kill(1);
+    let outcome = beds[0].stored.outcome(id, Deadline::within(DAY)).await;
+    assert!(matches!(outcome, Err(ResultsError::ResultUnreachable(_))));
 }
 
 fn node(number: usize) -> NodeId {

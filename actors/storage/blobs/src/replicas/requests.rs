@@ -147,6 +147,13 @@ impl BlobReplicas<'_> {
         missing
     }
 
+    /// Whether all members have answered that they lack this blob, so that no node's return can bring it back.
+    pub async fn is_lost(self, id: &BlobId) -> bool {
+        let layout = self.layout();
+        let inventories = self.inventories(&layout, std::slice::from_ref(id)).await;
+        inventories.len() == layout.nodes.len() && !inventories.values().any(|found| found[0])
+    }
+
     /// Has a leaving node copy its blobs, until each has all its copies among the nodes that stay.
     ///
     /// # Errors

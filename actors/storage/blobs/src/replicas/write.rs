@@ -73,12 +73,12 @@ impl BlobReplicas<'_> {
             }
         }
         drop(asked);
+        if copies < layout.wanted() {
+            self.state().repair_due.notify_one();
+        }
         let required = layout.required;
         if copies < required {
             return Err(BlobError::TooFewCopies { copies, required });
-        }
-        if copies < layout.wanted() {
-            self.state().repair_due.notify_one();
         }
         Ok(())
     }
