@@ -332,6 +332,16 @@ test("a collection is added", async () => {
   assertNoComplaints(anna, "adding a collection");
 });
 
+test("the rights of a user follow a colleague's rule", async () => {
+  await api("POST", "/users", { name: "fay", role: "user" });
+  const anna = await asAnna("/access/matrix?caller=fay");
+  const calls = (name) => row(anna, "time").getByRole("cell", { name, exact: true });
+  const rule = await api("POST", "/access/rules", { effect: "allow", callers: ["user:fay"], servers: ["time"] });
+  await calls("all").waitFor();
+  await api("POST", "/access/rules", { effect: "deny", callers: rule.callers, servers: rule.servers });
+  await calls("none").waitFor();
+});
+
 test("a withdrawal works without a preview, and deactivating oneself warns", async () => {
   const anna = await asAnna("/access");
   await act(anna, "anna", "Deactivate");

@@ -8,6 +8,28 @@ use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::Command;
 
 use crate::binary;
+use crate::cluster::SETTLED_WITHIN;
+
+/// Runs the arguments after the first at a terminal, and answers each prompt with the next line of the first.
+const AT_TERMINAL: &str = r#"
+import os, pty, sys, termios, time
+pid, terminal = pty.fork()
+if pid == 0:
+    os.execv(sys.argv[2], sys.argv[2:])
+answers, screen = sys.argv[1].split("\n"), b""
+try:
+    while text := os.read(terminal, 4096):
+        screen += text
+        is_secret = screen.endswith(b": ") and b"assphrase" in screen.splitlines()[-1]
+        if (is_secret or screen.endswith(b"[y/N] ")) and answers:
+            while is_secret and termios.tcgetattr(terminal)[3] & termios.ECHO:
+                time.sleep(0.01)
+            os.write(terminal, answers.pop(0).encode() + b"\n")
+except OSError:
+    pass
+print(screen.decode())
+sys.exit(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
+"#;
 
 /// What a command printed and how it ended.
 #[derive(Debug)]
@@ -49,6 +71,22 @@ pub async fn run_watched(data: &Path, arguments: &[&str], mut on_note: impl FnMu
         stderr,
         ..Printed::of(output.expect("troupe ends"))
     }
+}
+
+/// Runs a command at a terminal, with these answers to its prompts. Returns whether it has succeeded, and its screen.
+pub async fn at_terminal(data: &Path, answers: &[&str], arguments: &[&str]) -> (bool, String) {
+    let mut command = Command::new("python3");
+    command.args(["-c", AT_TERMINAL, &answers.join("\n")]);
+    command
+        .arg(binary::path())
+        .args(arguments)
+        .arg("--data")
+        .arg(data);
+    let running = command.stdin(Stdio::null()).kill_on_drop(true).output();
+    let ended = tokio::time::timeout(SETTLED_WITHIN, running).await;
+    let output = ended.expect("no further prompt").expect("python3 runs");
+    let screen = String::from_utf8_lossy(&output.stdout).into_owned();
+    (output.status.success(), screen)
 }
 
 fn command(data: &Path, key: Option<&str>, arguments: &[&str]) -> Command {

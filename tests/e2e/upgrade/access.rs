@@ -49,6 +49,23 @@ async fn a_new_server_serves_administrators_during_an_upgrade_and_stored_ones_ke
     old.post("/api/v1/access/rules", &rule).await.ok();
 
     replace_program(&mut cluster, 0, None).await;
+    let add = [
+        "server",
+        "add",
+        "late",
+        "--url",
+        &upstream.url,
+        "--share",
+        "key:program",
+    ];
+    let refusal = troupe_tests::cli::run(&cluster.nodes[2].data(), &add)
+        .await
+        .failed();
+    assert!(
+        refusal.contains("troupe access allow key:program late"),
+        "{refusal}"
+    );
+    old.delete("/api/v1/servers/late").await.ok();
     cluster.nodes[0].add_url_server("new", &upstream.url).await;
     // The released node writes the default without the fields that it does not know.
     old.delete("/api/v1/servers/leaving").await.ok();

@@ -1,6 +1,7 @@
 //! `--share`, and the hint at it, for the commands that add servers.
 
 use clap::Args;
+use serde_json::json;
 use troupe_protocol::access::{AccessRule, RuleCaller, ServerAccess, listed};
 use troupe_protocol::api::{PAGE_ITEMS_MAX, Page};
 
@@ -41,17 +42,47 @@ impl ShareWith {
         if self.0.is_empty() {
             return Vec::new();
         }
-        let callers = Vec::from_iter(self.0.iter().map(ToString::to_string));
-        vec![("share", callers.join(","))]
+        vec![("share", self.joined())]
     }
 
     /// Says with whom these servers are shared, or else how to share them.
-    pub async fn report(&self, client: &Client, servers: Vec<String>, output: Output) {
+    pub async fn report(
+        &self,
+        client: &Client,
+        servers: Vec<String>,
+        output: Output,
+    ) -> Result<(), CliError> {
         if self.0.is_empty() {
             note_unshared(client, servers, output).await;
-        } else if !servers.is_empty() {
+            return Ok(());
+        }
+        // During an upgrade, a node of the last release adds the server and ignores the callers.
+        for server in &servers {
+            if !self.has_rule(client, server).await? {
+                return Err(CliError::Failed(format!(
+                    "{server} is registered, but the node has not shared it; run `troupe access allow {} {server}`",
+                    quoted(&self.joined())
+                )));
+            }
+        }
+        if !servers.is_empty() {
             output.note(&format!("shared {} with {}", listed(&servers), listed(&self.0)));
         }
+        Ok(())
+    }
+
+    fn joined(&self) -> String {
+        Vec::from_iter(self.0.iter().map(ToString::to_string)).join(",")
+    }
+
+    async fn has_rule(&self, client: &Client, server: &str) -> Result<bool, CliError> {
+        let query = [("search", format!("\"servers\":{}", json!([server])))];
+        let rules = client.get(&["access", "rules"], &query).await?;
+        let rules: Page<AccessRule> =
+            serde_json::from_value(rules).map_err(|error| CliError::unknown_format(&error))?;
+        let mut definitions = rules.items.iter().map(|rule| &rule.definition);
+        Ok(definitions
+            .any(|rule| rule.closes(server) && self.0.iter().all(|caller| rule.callers.contains(caller))))
     }
 }
 

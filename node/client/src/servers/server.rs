@@ -505,7 +505,7 @@ async fn add(
             "{name} stays registered; correct it with `troupe server set {name}`, or run `troupe server remove {name}`"
         ));
     }
-    share.report(client, vec![name], output).await;
+    share.report(client, vec![name], output).await?;
     ended
 }
 

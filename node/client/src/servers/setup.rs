@@ -19,6 +19,7 @@ use super::server::start;
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::Output;
+use crate::prompt::{ask_yes, has_terminal};
 
 /// New OpenAPI documents are fetched one after another.
 const APPLY_TIMEOUT: Duration = Duration::from_secs(900);
@@ -50,6 +51,10 @@ pub struct ApplyArgs {
     /// Show the changes and check the expectations, but change nothing.
     #[arg(long)]
     dry_run: bool,
+    /// Do not ask before a change with consequences or risks. With --strict or --digest, or without a terminal, the command
+    /// never asks.
+    #[arg(long, short)]
+    yes: bool,
     /// With --dry-run: exit with 5 if the cluster differs from the files.
     ///
     /// It differs if an object would change, if the source has objects that the files lack, or if an object that no source
@@ -129,7 +134,7 @@ pub async fn apply(client: &Client, args: ApplyArgs, output: Output) -> Result<E
         .filter(|path| path.is_dir())
         .unwrap_or(args.path);
     let name = path.file_name().unwrap_or_default().to_string_lossy();
-    let request = ApplySetup {
+    let mut request = ApplySetup {
         source: args
             .source
             .unwrap_or_else(|| name.trim_end_matches(".toml").to_owned()),
@@ -142,7 +147,50 @@ pub async fn apply(client: &Client, args: ApplyArgs, output: Output) -> Result<E
         restore: args.restore,
         is_command: false,
     };
-    let answer = match client.post_within(&["setup"], &request, APPLY_TIMEOUT).await {
+    let is_reviewed = args.yes || request.strict || request.digest.is_some();
+    if !request.dry_run && !is_reviewed && has_terminal() {
+        request.digest = confirm(client, &request, output).await?;
+    }
+    let (answer, report) = send(client, &request, output).await?;
+    output.show(answer, |_: serde_json::Value| report.describe(args.dry_run))?;
+    if !report.failed_expectations.is_empty() || !report.unaccepted.is_empty() {
+        return Ok(ExitCode::FAILURE);
+    }
+    if args.exit_code && (report.has_extra_objects || !report.changes.is_empty()) {
+        return Ok(ExitCode::from(DIFFERS));
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Asks if the plan can do harm. Returns the digest of the plan that the person has seen, so that no other is applied.
+async fn confirm(client: &Client, request: &ApplySetup, output: Output) -> Result<Option<String>, CliError> {
+    let dry_run = ApplySetup {
+        dry_run: true,
+        ..request.clone()
+    };
+    let (_, plan) = send(client, &dry_run, output).await?;
+    // Applying it reports the failure, and changes nothing.
+    if !plan.failed_expectations.is_empty() {
+        return Ok(None);
+    }
+    let mut consequences = plan
+        .consequences
+        .iter()
+        .cloned()
+        .chain(plan.access.consequences());
+    if plan.risks.is_empty() && !consequences.any(|item| item.kind.needs_confirmation()) {
+        return Ok(None);
+    }
+    ask_yes(&format!("{}\nContinue?", plan.describe(true).trim_end()))?;
+    Ok(Some(plan.digest))
+}
+
+async fn send(
+    client: &Client,
+    request: &ApplySetup,
+    output: Output,
+) -> Result<(serde_json::Value, SetupReport), CliError> {
+    let answer = match client.post_within(&["setup"], request, APPLY_TIMEOUT).await {
         // These errors have a line for each finding.
         Err(error)
             if !output.json
@@ -152,16 +200,8 @@ pub async fn apply(client: &Client, args: ApplyArgs, output: Output) -> Result<E
         }
         answer => answer?,
     };
-    let report: SetupReport =
-        serde_json::from_value(answer.clone()).map_err(|error| CliError::unknown_format(&error))?;
-    output.show(answer, |_: serde_json::Value| report.describe(args.dry_run))?;
-    if !report.failed_expectations.is_empty() || !report.unaccepted.is_empty() {
-        return Ok(ExitCode::FAILURE);
-    }
-    if args.exit_code && (report.has_extra_objects || !report.changes.is_empty()) {
-        return Ok(ExitCode::from(DIFFERS));
-    }
-    Ok(ExitCode::SUCCESS)
+    let report = serde_json::from_value(answer.clone()).map_err(|error| CliError::unknown_format(&error))?;
+    Ok((answer, report))
 }
 
 pub(super) async fn rename_server(

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use troupe_tests::cli::at_terminal;
 use troupe_tests::{Api, Cluster, Node, eventually};
 
 use super::{add_shop, add_user, assert_has, printed};
@@ -269,4 +270,33 @@ async fn running_calls_are_named_and_a_node_that_is_down_delays_no_withdrawal() 
         &found.to_string(),
         &["it is not known which calls run on", "node-2"],
     );
+}
+
+#[tokio::test]
+async fn a_setup_file_asks_at_a_terminal_unless_it_is_harmless() {
+    let node = Node::start().await;
+    add_dependents(&node).await;
+    let file = node.scratch().join("shop.toml");
+    let apply = async |text: &str, answer: &str, options: &[&str]| {
+        std::fs::write(&file, text).unwrap();
+        let arguments = [&["apply", file.to_str().unwrap()], options].concat();
+        at_terminal(&node.data(), &[answer], &arguments).await
+    };
+    let (is_applied, screen) = apply("[users.bob]\nrole = 'user'", "n", &[]).await;
+    assert!(is_applied && !screen.contains("[y/N]"), "{screen}");
+
+    for (answer, options, is_expected) in [("n", &[][..], false), ("y", &[], true), ("n", &["--yes"], true)] {
+        printed(&node, "server enable shop").await;
+        let disabled = format!(
+            "[servers.shop]\ncommand = 'python3'\nargs = ['{}']\nenabled = false",
+            super::REACHING
+        );
+        let (is_applied, screen) = apply(&disabled, answer, options).await;
+        let shop = node.api.get("/api/v1/servers/shop").await.ok();
+        assert_eq!(is_applied, is_expected, "{screen}");
+        assert_eq!(shop["operation"]["enabled"], !is_expected);
+        if options.is_empty() {
+            assert_has(screen.split_once("[y/N]").expect(&screen).0, &DEPENDENTS);
+        }
+    }
 }

@@ -1,49 +1,11 @@
 //! With default settings, no backup is readable, none loses its secrets unnoticed, and none is called complete in vain.
 
-use std::process::Stdio;
-
 use serde_json::{Value, json};
-use tokio::process::Command;
+use troupe_tests::cli::at_terminal;
 use troupe_tests::cluster::SETTLED_WITHIN;
-use troupe_tests::{Node, NodeOptions, binary, eventually};
+use troupe_tests::{Node, NodeOptions, eventually};
 
 use super::{TOKEN, utf8};
-
-/// Runs the arguments after the first at a terminal, and answers each prompt with the next line of the first.
-const AT_TERMINAL: &str = r#"
-import os, pty, sys, termios, time
-pid, terminal = pty.fork()
-if pid == 0:
-    os.execv(sys.argv[2], sys.argv[2:])
-answers, screen = sys.argv[1].split("\n"), b""
-try:
-    while text := os.read(terminal, 4096):
-        screen += text
-        if screen.endswith(b": ") and b"assphrase" in screen.splitlines()[-1] and answers:
-            while termios.tcgetattr(terminal)[3] & termios.ECHO:
-                time.sleep(0.01)
-            os.write(terminal, answers.pop(0).encode() + b"\n")
-except OSError:
-    pass
-print(screen.decode())
-sys.exit(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
-"#;
-
-/// Whether the command has succeeded, and its screen.
-async fn at_terminal(node: &Node, answers: &[&str], arguments: &[&str]) -> (bool, String) {
-    let mut command = Command::new("python3");
-    command.args(["-c", AT_TERMINAL, &answers.join("\n")]);
-    command
-        .arg(binary::path())
-        .args(arguments)
-        .arg("--data")
-        .arg(node.data());
-    let running = command.stdin(Stdio::null()).kill_on_drop(true).output();
-    let ended = tokio::time::timeout(SETTLED_WITHIN, running).await;
-    let output = ended.expect("no further prompt").expect("python3 runs");
-    let screen = String::from_utf8_lossy(&output.stdout).into_owned();
-    (output.status.success(), screen)
-}
 
 async fn set_secret(node: &Node) {
     let value = json!({ "value": TOKEN });
@@ -84,20 +46,20 @@ async fn no_backup_is_written_without_a_passphrase_and_a_terminal_asks_for_one()
         (&["short", "short"], "must have at least 12"),
         (&[PASSPHRASE, "correct horse batterie"], "differ"),
     ] {
-        let (is_written, screen) = at_terminal(&node, answers, &backup).await;
+        let (is_written, screen) = at_terminal(&node.data(), answers, &backup).await;
         assert!(
             !is_written && screen.contains(reason) && !path.exists(),
             "{screen}"
         );
     }
 
-    let (is_written, screen) = at_terminal(&node, &[PASSPHRASE; 2], &backup).await;
+    let (is_written, screen) = at_terminal(&node.data(), &[PASSPHRASE; 2], &backup).await;
     assert!(is_written && !screen.contains(PASSPHRASE), "{screen}");
-    let (_, screen) = at_terminal(&node, &[PASSPHRASE], &["backup", "verify", utf8(&path)]).await;
+    let (_, screen) = at_terminal(&node.data(), &[PASSPHRASE], &["backup", "verify", utf8(&path)]).await;
     assert!(screen.contains("is a complete backup"), "{screen}");
     let new = Node::start().await;
     let restore = ["restore", utf8(&path), "--replace-everything"];
-    let (is_restored, screen) = at_terminal(&new, &[PASSPHRASE], &restore).await;
+    let (is_restored, screen) = at_terminal(&new.data(), &[PASSPHRASE], &restore).await;
     assert!(is_restored, "{screen}");
     assert!(new.cli(&["secret", "list"]).await.ok().contains("token"));
 }

@@ -1,9 +1,13 @@
 import { expect, it, vi } from "vitest";
-import { checkShare } from "./share";
+import { toasts } from "../toasts.svelte";
+import { checkShare, warnIfUnshared } from "./share";
+
+vi.mock("../toasts.svelte", () => ({ toasts: { failed: vi.fn() } }));
 
 vi.mock("./api", () => {
   const listOf = (...names: string[]) => ({ list: async () => names.map((name) => ({ name })) });
-  return { users: listOf("ada", "ci"), groups: listOf("sales"), keys: listOf("ci") };
+  const accessRules = { list: async () => [{ effect: "allow", callers: ["user:ada"], servers: ["wiki"] }] };
+  return { accessRules, users: listOf("ada", "ci"), groups: listOf("sales"), keys: listOf("ci") };
 });
 
 it("gives existing callers their prefixes", async () => {
@@ -14,4 +18,13 @@ it("gives existing callers their prefixes", async () => {
 
 it.each(["adda", "user:adda", "group:ada", "key:ada", "role:boss", "team:sales", "client:", "ci"])("refuses %s by its name", async (name) => {
   await expect(checkShare(["ada", name])).rejects.toThrow(`“${name}”`);
+});
+
+it("names the servers that got no rule", async () => {
+  const failed = vi.spyOn(toasts, "failed");
+  await warnIfUnshared(["wiki"], ["user:ada"]);
+  await warnIfUnshared(["shop"], []);
+  expect(failed).not.toHaveBeenCalled();
+  await warnIfUnshared(["wiki", "shop"], ["user:ada"]);
+  expect(failed).toHaveBeenCalledWith("Not shared: shop", expect.any(String));
 });

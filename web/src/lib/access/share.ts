@@ -1,5 +1,6 @@
 // The callers with whom new servers are shared.
-import { groups, keys, users } from "./api";
+import { toasts } from "../toasts.svelte";
+import { accessRules, groups, keys, users } from "./api";
 import type { Known } from "./known";
 import { bareNameProblem, callersOf, withPrefixes } from "./rules";
 
@@ -29,4 +30,14 @@ export async function checkShare(names: readonly string[]): Promise<string[]> {
   const problem = shareProblem(callers, known);
   if (problem) throw new ShareError(problem);
   return callers;
+}
+
+/** During an upgrade, a node of the last release adds a server and ignores its callers. */
+export async function warnIfUnshared(servers: readonly string[], callers: readonly string[]): Promise<void> {
+  if (callers.length === 0) return;
+  const rules = await accessRules.list().catch((error: unknown) => toasts.failed("The new rules could not be checked", error));
+  if (!rules) return;
+  const sharing = rules.filter((rule) => rule.effect === "allow" && callers.every((caller) => rule.callers.includes(caller)));
+  const unshared = servers.filter((server) => !sharing.some((rule) => rule.servers.includes(server)));
+  if (unshared.length > 0) toasts.failed(`Not shared: ${unshared.join(", ")}`, "the node has added no rule. Add one under Access rules.");
 }

@@ -8,7 +8,7 @@
   import { withQuery } from "$lib/api";
   import { clientHref } from "$lib/console/addresses";
   import { serverLinks } from "$lib/console/server-links.svelte";
-  import { polled } from "$lib/polled.svelte";
+  import { followed } from "$lib/polled.svelte";
   import { param } from "$lib/query";
   import { session } from "$lib/session.svelte";
   import Loading from "../../components/Loading.svelte";
@@ -27,8 +27,9 @@
     caller;
     matrix.clear();
   });
-  const matrix = polled(() => null, (signal) => accessRules.matrix(caller, { signal }));
-  const rules = polled(() => null, async (signal) => new Map((await accessRules.list({ signal })).map((rule) => [rule.id, rule])));
+  const matrix = followed((signal) => accessRules.matrix(caller, { signal }));
+  const rules = followed((signal) => accessRules.list({ signal }));
+  const rulesById = $derived(new Map(rules.data?.map((rule) => [rule.id, rule])));
   const hrefOf = serverLinks();
   let typed = $derived(caller ?? "");
   let serverSearch = $state("");
@@ -49,7 +50,7 @@
   }
 </script>
 
-<section class="panel" aria-label="Who may use what" aria-busy={matrix.loading}>
+<section class="panel" aria-label="Who may use what" aria-busy={matrix.loading && !matrix.data}>
   <div class="panel-head">
     <h2>{caller === undefined ? "Who may use what" : `What ${caller.replace(/^(user|key):/, "")} may use`}</h2>
     {#if caller === undefined}
@@ -92,7 +93,7 @@
             <td role="rowheader" class="bg-surface sticky left-0 font-medium">{#if href}<a class="link" {href}>{name}</a>{:else}{name}{/if}</td>
             {#each columns as column (column.caller)}
               {const calls = $derived(column.calls[index])}
-              {const deciding = $derived((column.rules[index] ?? []).flatMap((id) => rules.data?.get(id) ?? []))}
+              {const deciding = $derived((column.rules[index] ?? []).flatMap((id) => rulesById.get(id) ?? []))}
               <td class={calls === "all" ? "bg-ok-soft text-ok" : calls ? "bg-warn-soft min-w-40 text-xs" : "text-muted"}>
                 {#if deciding[0] && !caller}<a class="underline" href="#/access/rules?show={deciding[0].id}">{calls || "none"}</a>{:else}{calls || "none"}{/if}
               </td>

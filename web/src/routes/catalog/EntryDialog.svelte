@@ -2,7 +2,7 @@
   // An entry of a catalogue: administrators install it, other users request it.
   import { untrack } from "svelte";
   import { push } from "svelte-spa-router";
-  import { checkShare } from "$lib/access/share";
+  import { checkShare, warnIfUnshared } from "$lib/access/share";
   import { get, ProblemError } from "$lib/api";
   import { catalogs, type EntryChoice, entered, installsAtOnce } from "$lib/catalog";
   import { serverHref } from "$lib/console/addresses";
@@ -92,6 +92,7 @@
     const callers = await checkShare(sharedWith);
     const server = await catalogs.install(shown, { name: name.trim() || undefined, values: entered(values), ...corrections }, callers);
     toasts.ok(`${server.name} installed`);
+    void warnIfUnshared([server.name], callers);
     if (isOpen) await push(`/registry/servers/${encodeURIComponent(server.name)}/tools`);
   }
 </script>

@@ -1,7 +1,7 @@
 <script lang="ts">
   import FlaskConical from "@lucide/svelte/icons/flask-conical";
   import { push } from "svelte-spa-router";
-  import { checkShare } from "$lib/access/share";
+  import { checkShare, warnIfUnshared } from "$lib/access/share";
   import { refersToAccount, valuesAfter } from "$lib/accounts/entry";
   import { wasAborted } from "$lib/api";
   import { textOf } from "$lib/file-text";
@@ -134,6 +134,7 @@
       else {
         const added = await registry.add(entry(), callers);
         toasts.ok(`${added.name} added`);
+        void warnIfUnshared([added.name], callers);
         onadded();
         onclose();
         await push(`/registry/servers/${encodeURIComponent(added.name)}`);
@@ -148,6 +149,7 @@
   async function importAll(callers: string[]) {
     preview = null;
     imported = await importServers({ content, sandbox: process.isSandboxed }, callers);
+    void warnIfUnshared(imported.names, callers);
     onadded();
   }
 
@@ -156,6 +158,7 @@
     const callers = await checkShare(sharedWith);
     const earlier = imported;
     const later = await importServers({ content, sandbox: process.isSandboxed, replace: [server] }, callers);
+    void warnIfUnshared(later.names, callers);
     const names = [...new Set([...(earlier?.names ?? []), ...later.names])];
     const updated_names = [...(earlier?.updated_names ?? []), ...(later.updated_names ?? [])];
     imported = { ...later, names, updated_names, skipped_names: later.skipped_names?.filter((name) => !names.includes(name)) };

@@ -169,7 +169,7 @@ pub async fn install(client: &Client, args: InstallArgs, output: Output) -> Resu
     let notes = |detail: &Value| installed::notes(&name, detail);
     note_consequences(client, std::slice::from_ref(&name), notes, output).await;
     installed::note_proposal(&name, &proposal, output);
-    share.report(client, vec![name], output).await;
+    share.report(client, vec![name], output).await?;
     ended
 }
 

@@ -139,7 +139,7 @@ pub async fn run(
     }
     if !args.dry_run {
         note_consequences(client, &names, installed::notes_after_import, output).await;
-        share.report(client, names, output).await;
+        share.report(client, names, output).await?;
     }
     Ok(if has_failed {
         ExitCode::FAILURE
