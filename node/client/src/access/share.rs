@@ -39,10 +39,25 @@ impl ShareArgs {
 impl ShareWith {
     /// For the request that adds the servers.
     pub fn query(&self) -> Vec<(&'static str, String)> {
-        if self.0.is_empty() {
+        if !self.has_callers() {
             return Vec::new();
         }
         vec![("share", self.joined())]
+    }
+
+    pub fn has_callers(&self) -> bool {
+        !self.0.is_empty()
+    }
+
+    /// For a dry run.
+    pub fn announce(&self, servers: &[String], output: Output) {
+        if self.has_callers() && !servers.is_empty() {
+            output.note(&format!(
+                "would share {} with {}",
+                listed(servers),
+                listed(&self.0)
+            ));
+        }
     }
 
     /// Says with whom these servers are shared, or else how to share them.
@@ -52,7 +67,7 @@ impl ShareWith {
         servers: Vec<String>,
         output: Output,
     ) -> Result<(), CliError> {
-        if self.0.is_empty() {
+        if !self.has_callers() {
             note_unshared(client, servers, output).await;
             return Ok(());
         }

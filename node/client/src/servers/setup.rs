@@ -151,7 +151,14 @@ pub async fn apply(client: &Client, args: ApplyArgs, output: Output) -> Result<E
     if !request.dry_run && !is_reviewed && has_terminal() {
         request.digest = confirm(client, &request, output).await?;
     }
-    let (answer, report) = send(client, &request, output).await?;
+    let (answer, report) = match send(client, &request, output).await {
+        Err(error) if !is_reviewed && error.has_code(Code::PlanChanged) => {
+            let reason =
+                "the setup has changed while you were asked, so nothing was applied; run the command again";
+            return Err(CliError::Failed(reason.to_owned()));
+        }
+        sent => sent?,
+    };
     output.show(answer, |_: serde_json::Value| report.describe(args.dry_run))?;
     if !report.failed_expectations.is_empty() || !report.unaccepted.is_empty() {
         return Ok(ExitCode::FAILURE);
@@ -168,7 +175,7 @@ async fn confirm(client: &Client, request: &ApplySetup, output: Output) -> Resul
         dry_run: true,
         ..request.clone()
     };
-    let (_, plan) = send(client, &dry_run, output).await?;
+    let (_, mut plan) = send(client, &dry_run, output).await?;
     // Applying it reports the failure, and changes nothing.
     if !plan.failed_expectations.is_empty() {
         return Ok(None);
@@ -181,8 +188,13 @@ async fn confirm(client: &Client, request: &ApplySetup, output: Output) -> Resul
     if plan.risks.is_empty() && !consequences.any(|item| item.kind.needs_confirmation()) {
         return Ok(None);
     }
-    ask_yes(&format!("{}\nContinue?", plan.describe(true).trim_end()))?;
-    Ok(Some(plan.digest))
+    let digest = std::mem::take(&mut plan.digest);
+    // They follow with the result.
+    plan.notes.clear();
+    let text = plan.describe(true);
+    let (effects, _counts) = text.trim_end().rsplit_once('\n').unwrap_or_default();
+    ask_yes(&format!("{effects}\nContinue?"))?;
+    Ok(Some(digest))
 }
 
 async fn send(

@@ -34,6 +34,7 @@ async fn a_server_goes_back_past_all_definitions_that_never_worked() {
     );
     let refused = node.cli(&["server", "revert", "shop"]).await;
     assert_has(&refused.stderr, &["nothing was changed", "--set MODE=VALUE"]);
+    assert_has(&refused.stderr, &["the present value -> the former value"]);
 
     assert_has(
         &printed(&node, "server revert shop --set MODE=first").await,

@@ -144,11 +144,17 @@ async fn share_and_only_grant_what_they_name() {
     let misspelt = ["server", "import", file.to_str().unwrap(), "--share", "adda"];
     assert!(node.cli(&misspelt).await.failed().contains("adda"));
     assert_eq!(node.api.get("/api/v1/servers/notes").await.status, 404);
-    run(
-        &node,
-        &format!("server import {} --share everyone", file.display()),
-    )
-    .await;
+    let import = async |callers: &str, options: &[&str]| {
+        let line = ["server", "import", file.to_str().unwrap(), "--share", callers];
+        node.cli(&[&line[..], options].concat()).await.stderr
+    };
+    let planned = import("ada", &["--dry-run"]).await;
+    assert!(planned.contains("would share notes with user:ada"), "{planned}");
+    import("ada", &[]).await;
+    assert!(reaches(&ada, "notes").await && !reaches(&bob, "notes").await);
+    // The entry is unchanged by now.
+    let said = import("everyone", &[]).await;
+    assert!(said.contains("shared notes with everyone"), "{said}");
     assert!(reaches(&bob, "notes").await);
 
     let before = rules(&node).await;

@@ -149,7 +149,7 @@
   async function importAll(callers: string[]) {
     preview = null;
     imported = await importServers({ content, sandbox: process.isSandboxed }, callers);
-    void warnIfUnshared(imported.names, callers);
+    void warnIfUnshared([...imported.names, ...(imported.skipped_names ?? [])], callers);
     onadded();
   }
 

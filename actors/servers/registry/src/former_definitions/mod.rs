@@ -156,6 +156,21 @@ impl Definition {
             fields
         });
         let shown = |field: &str, value: &Value| without_credentials(field, value).to_string();
-        field_changes(Some(&from), Some(&to), &shown)
+        let mut changes = field_changes(Some(&from), Some(&to), &shown);
+        for change in &mut changes {
+            describe_stored_value(&mut change.from, "the present value");
+            describe_stored_value(&mut change.to, "the former value");
+        }
+        changes
+    }
+}
+
+/// The name under which the vault has the value of a variable or header says nothing to a person.
+fn describe_stored_value(shown: &mut Option<String>, description: &str) {
+    if let Some(shown) = shown
+        .as_mut()
+        .filter(|shown| shown.starts_with("\"${secret:server/"))
+    {
+        description.clone_into(shown);
     }
 }

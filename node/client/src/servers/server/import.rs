@@ -119,9 +119,13 @@ pub async fn run(
     let [names, disabled, unchanged]: [Vec<String>; 3] = ["names", "disabled_names", "skipped_names"]
         .map(|member| serde_json::from_value(answer[member].clone()).unwrap_or_default());
     output.show(answer, |report| describe_import(report, args.dry_run))?;
-    if !args.dry_run
-        && let Some(timeout) = args.wait.timeout()
-    {
+    let mut shared = names.clone();
+    if share.has_callers() {
+        shared.extend_from_slice(&unchanged);
+    }
+    if args.dry_run {
+        share.announce(&shared, output);
+    } else if let Some(timeout) = args.wait.timeout() {
         // Otherwise the repetition of a failed import would succeed.
         let offline = offline_among(client, unchanged).await?;
         let started = names
@@ -139,7 +143,7 @@ pub async fn run(
     }
     if !args.dry_run {
         note_consequences(client, &names, installed::notes_after_import, output).await;
-        share.report(client, names, output).await?;
+        share.report(client, shared, output).await?;
     }
     Ok(if has_failed {
         ExitCode::FAILURE

@@ -54,8 +54,9 @@ impl NewServerSharing {
         servers.iter().map(rule).collect()
     }
 
-    /// Shares servers that an import has replaced. That comes afterwards, because a replacement that does not start is taken back.
-    pub async fn add_replaced(
+    /// Shares the servers of an import that existed before. That comes afterwards, because a replacement that does not start is taken
+    /// back.
+    pub async fn add_existing(
         &self,
         state: &ApiState,
         caller: &Caller,

@@ -76,10 +76,10 @@ pub(super) async fn import_servers(
     working.remember(&state).await;
     note_index_change(IndexChange::Servers);
     let report = report?;
-    shared
-        .add_replaced(&state, &caller, &report.updated_names)
-        .await?;
-    let warnings = shared.warnings(&state, &caller, &report.names).await;
+    let existing = [&report.updated_names[..], &report.skipped_names].concat();
+    shared.add_existing(&state, &caller, &existing).await?;
+    let all = [&report.names[..], &report.skipped_names].concat();
+    let warnings = shared.warnings(&state, &caller, &all).await;
     Ok((Extension(ChangeWarnings(warnings)), Json(report)))
 }
 
