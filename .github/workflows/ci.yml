@@ -24,7 +24,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/prepare-runner
-      - name: Restore compiled dependencies
+      - name: Restore the build
         id: dependencies
         uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         with:
@@ -39,7 +39,7 @@ jobs:
           ADVISORIES: required
         run: bash .ci/run
       # Only the default branch saves: all branches can read its cache, and theirs would displace it.
-      - name: Save compiled dependencies
+      - name: Save the build
         if: github.ref_name == github.event.repository.default_branch && steps.dependencies.outputs.cache-hit != 'true'
         uses: actions/cache/save@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         with:
