@@ -65,10 +65,7 @@ fn client_of(base_url: Url, model: &str, key: Option<&str>) -> Arc<ChatClient> {
         base_url,
         model: model.to_owned(),
         api_key: key.map(SecretString::from),
-        timeout: match model {
-            "slow" => Duration::from_millis(50),
-            _ => Duration::from_secs(60),
-        },
+        timeout: Duration::from_secs(60),
         prices: Prices::default(),
         sign_in: None,
         credentials: None,
@@ -98,7 +95,11 @@ async fn complete(headers: HeaderMap, Json(request): Json<Value>) -> Response {
         "chatty" => say(json!({ "content": "It is sunny." })),
         "plain" => refuse(400, "registry/plain does not support tools"),
         "broke" => refuse(402, "Insufficient credits"),
-        "slow" => std::future::pending().await,
+        "slow" => {
+            // The trial waits for minutes.
+            tokio::time::pause();
+            std::future::pending().await
+        }
         _ => refuse(404, "The model does not exist"),
     }
 }
@@ -119,7 +120,6 @@ async fn each_failure_is_explained_with_the_next_step() {
         ("careless", Some(KEY), "not as asked"),
         ("plain", Some(KEY), "does not support tools). Choose a model"),
         ("broke", Some(KEY), "Check the credit"),
-        ("slow", Some(KEY), "choose a smaller model"),
     ] {
         let error = endpoint.try_model(model, key).await.unwrap_err().to_string();
         assert!(error.contains(explained), "{model}: {error}");
@@ -132,6 +132,20 @@ async fn each_failure_is_explained_with_the_next_step() {
         .unwrap_err()
         .to_string();
     assert!(error.contains("end in /v1"), "{error}");
+}
+
+#[tokio::test]
+async fn a_model_that_does_not_answer_in_time_is_called_too_large() {
+    let endpoint = Endpoint::start().await;
+    let error = endpoint
+        .try_model("slow", Some(KEY))
+        .await
+        .unwrap_err()
+        .to_string();
+    assert!(
+        error.contains("choose a smaller model") && !error.contains(KEY),
+        "{error}"
+    );
 }
 
 #[tokio::test]

@@ -60,10 +60,10 @@ pub struct ApplyArgs {
     /// It differs if an object would change, if the source has objects that the files lack, or if an object that no source
     /// manages gives rights: an allow rule, an open server, a user with a higher role or a group, or a group with claims
     /// or delegations.
-    #[arg(long, requires = "dry_run")]
+    #[arg(long, requires = "dry_run", help_heading = "Review")]
     exit_code: bool,
     /// Refuse a change with a risk that --accept does not name. A dry run then exits with 1.
-    #[arg(long)]
+    #[arg(long, help_heading = "Review")]
     strict: bool,
     /// Accept all risks of a kind, or those of one object; can be repeated.
     ///
@@ -73,13 +73,18 @@ pub struct ApplyArgs {
     /// removed with its dependent records, or personal accounts are disconnected.
     ///
     /// A file can hold acceptances too, in its table `accept`.
-    #[arg(long, value_name = "KIND[:NAME]", requires = "strict")]
+    #[arg(
+        long,
+        value_name = "KIND[:NAME]",
+        requires = "strict",
+        help_heading = "Review"
+    )]
     accept: Vec<String>,
     /// Refuse unless the plan has this digest, which a dry run prints.
     ///
     /// The digest covers the source, --prune, --restore, the meaning of the files, the objects that change and the access rules.
     /// It covers no other user, and no document that is fetched from a URL.
-    #[arg(long, value_name = "DIGEST")]
+    #[arg(long, value_name = "DIGEST", help_heading = "Review")]
     digest: Option<String>,
     /// Remove the objects of this source that the files no longer have.
     ///
