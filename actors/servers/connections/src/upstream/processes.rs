@@ -117,6 +117,7 @@ impl ProcessesByUnit {
             homes: self.homes.get().cloned(),
             running: Arc::default(),
             starts: tokio::sync::RwLock::default(),
+            launches: tokio::sync::RwLock::default(),
             calls_by_home: Mutex::default(),
             watched_writes: Mutex::default(),
             has_copied_homes: AtomicBool::new(false),
@@ -135,6 +136,8 @@ pub struct ServerProcesses {
     homes: Option<Weak<dyn HomeManager>>,
     pub(in crate::upstream) running: Arc<SingleProcess>,
     starts: tokio::sync::RwLock<()>,
+    /// Read from when a start takes its home until its process counts as running.
+    pub(in crate::upstream) launches: tokio::sync::RwLock<()>,
     /// By the end of the home's name.
     calls_by_home: Mutex<HashMap<String, Weak<RunningCalls>>>,
     watched_writes: Mutex<WatchedWrites>,
@@ -221,10 +224,41 @@ impl ServerProcesses {
         self.running.ended().await;
     }
 
+    /// As [`kill`](Self::kill), with those that are being launched. No process has a home until the result is dropped.
+    pub async fn vacate_homes(&self) -> tokio::sync::RwLockWriteGuard<'_, ()> {
+        let held = self.launches.write().await;
+        self.kill().await;
+        held
+    }
+
     /// Whether the end of a process is due to [`kill`](Self::kill), and so no crash.
     pub(in crate::upstream) fn were_just_killed(&self) -> bool {
         self.killed_at
             .lock()
             .is_some_and(|at| at.elapsed() < KILL_NOTICED_WITHIN)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use futures::FutureExt;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn homes_are_vacated_only_after_a_launch_and_stay_so() {
+        let unit = PlacementUnit::first(&"notes".parse().unwrap());
+        let processes = ProcessesByUnit::default().of(&unit);
+        let launch = processes.launches.read().await;
+        let mut vacating = Box::pin(processes.vacate_homes());
+        assert!(vacating.as_mut().now_or_never().is_none());
+        let running = processes.running.started(None);
+        drop(launch);
+        assert!(vacating.as_mut().now_or_never().is_none());
+        assert!(processes.were_just_killed());
+        drop(running);
+        let _vacated = vacating.await;
+        assert!(processes.launches.try_read().is_err());
     }
 }

@@ -100,7 +100,9 @@ pub(super) async fn replace_homes(
     unit: &PlacementUnit,
     other: &Path,
 ) -> Result<(), PlacementError> {
-    context.upstreams.local_servers().processes(unit).kill().await;
+    // A process that started meanwhile would keep the folder that becomes the snapshot.
+    let processes = context.upstreams.local_servers().processes(unit);
+    let _vacated = processes.vacate_homes().await;
     let folders = context.folders(unit)?;
     let mut homes = folders.home_names()?;
     homes.retain(|home| other.join(home).exists());

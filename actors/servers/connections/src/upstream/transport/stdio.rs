@@ -133,6 +133,10 @@ impl StdioLink {
             env,
             bundle,
         };
+        let _launch = match &dependencies.processes {
+            Some(processes) => Some(processes.launches.read().await),
+            None => None,
+        };
         let (mut tree, pipes, surroundings) = Box::pin(spawn::spawn(&line, dependencies)).await?;
         let ProcessSurroundings {
             confinement,
