@@ -334,9 +334,10 @@ test("a collection is added", async () => {
 
 test("the rights of a user follow a colleague's rule", async () => {
   await api("POST", "/users", { name: "fay", role: "user" });
+  await api("POST", "/servers", { name: "payroll", url: `http://127.0.0.1:${await freePort()}/mcp` });
   const anna = await asAnna("/access/matrix?caller=fay");
-  const calls = (name) => row(anna, "time").getByRole("cell", { name, exact: true });
-  const rule = await api("POST", "/access/rules", { effect: "allow", callers: ["user:fay"], servers: ["time"] });
+  const calls = (name) => row(anna, "payroll").getByRole("cell", { name, exact: true });
+  const rule = await api("POST", "/access/rules", { effect: "allow", callers: ["user:fay"], servers: ["payroll"] });
   await calls("all").waitFor();
   await api("POST", "/access/rules", { effect: "deny", callers: rule.callers, servers: rule.servers });
   await calls("none").waitFor();
