@@ -243,6 +243,10 @@ impl Startup {
     /// The server reads its input, so its packages are installed.
     pub fn installed(&self) {
         let Some(installation) = self.installation.lock().take() else {
+            // An earlier process of this start has ended before it read its input.
+            if self.is_installing() {
+                self.step.send_replace(StartStep::Starting);
+            }
             return;
         };
         installation.installations.remember(&installation.command_line);
@@ -412,5 +416,14 @@ mod tests {
         second.process_ended();
         waiting.await;
         assert!(third.is_installing());
+    }
+
+    #[test]
+    fn a_second_process_ends_the_installation_that_the_first_has_begun() {
+        let (startup, _) = startup("uvx", DEFAULT);
+        startup.step.send_replace(StartStep::InstallingPackages);
+        startup.process_ended();
+        startup.installed();
+        assert!(!startup.is_installing());
     }
 }
