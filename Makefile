@@ -35,8 +35,8 @@ endif
 endif
 
 .PHONY: help run setup build dist test test-rust test-models test-browser test-planner test-clients test-packages test-upgrade faults fuzz
-.PHONY: check check-platforms test-image test-long test-day test-catalog test-kubernetes
-.PHONY: web web-check bench bench-requests bench-index bench-catalog bench-setup bench-cluster bench-replicas bench-homes bench-people bench-local-models bench-chats bench-model bench-newcomer bench-company bench-documents bench-tables bench-browser lint lint-fuzz deny fmt clean-cache
+.PHONY: check check-platforms test-image test-service test-long test-day test-catalog test-kubernetes
+.PHONY: web web-check bench bench-requests bench-index bench-catalog bench-setup bench-cluster bench-replicas bench-homes bench-people bench-local-models bench-distance bench-chats bench-model bench-newcomer bench-company bench-documents bench-tables bench-browser lint lint-fuzz deny fmt clean-cache
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -115,6 +115,12 @@ test-image: ## build the container image, and install recipes in it as the chart
 	packages=$$(mktemp -d); trap "rm -rf $$packages" EXIT; \
 	    .ci/package/build --quick "$(or $(TROUPE_BIN),$(DEBUG_BIN))" "$$packages"; .ci/package/image "$$packages"
 
+test-service: ## install the .deb under a real systemd, break the service, and follow the advice; needs root
+	tests/setup service
+	$(if $(TROUPE_BIN),,$(CARGO) build --workspace --bins)
+	packages=$$(mktemp -d); trap "rm -rf $$packages" EXIT; \
+	    .ci/package/build --quick "$(or $(TROUPE_BIN),$(DEBUG_BIN))" "$$packages"; .ci/package/service "$$packages"
+
 test-upgrade: ## a rolling upgrade from the last release, under load; needs setup once, and builds that release once
 	[ -x "$(RELEASED)" ] || tests/released $(RELEASED_COMMIT) "$(RELEASED)"
 	$(CARGO) build --workspace --bins --test upgrade --test day
@@ -133,11 +139,12 @@ test-kubernetes: ## install and upgrade the Helm chart on a real control plane; 
 	$(if $(TROUPE_BIN),,$(CARGO) build --workspace --bins)
 	tests/.cache/kubernetes/bin/python -B tests/kubernetes/upgrades.py "$(or $(TROUPE_BIN),$(DEBUG_BIN))" $(RELEASED_COMMIT)
 
-faults: ## the long fault tests: 50 kills, two of five nodes destroyed under traffic, 200 events for servers' files (HOMES_SEED, HOMES_EVENTS), 500 calls under kills (CALLS_SEED, CALLS_COUNT), pauses, partitions, disks slow and full, memory under mixed traffic (MEMORY_ROUNDS), ten minutes of the demo without a warning (DEMO_SECONDS); needs setup and build once
+faults: ## the long fault tests: 50 kills, two of five nodes destroyed under traffic, 200 events for servers' files (HOMES_SEED, HOMES_EVENTS), 500 calls under kills (CALLS_SEED, CALLS_COUNT), pauses, partitions, disks slow and full, memory under mixed traffic (MEMORY_ROUNDS) and under large results, ten minutes of the demo without a warning (DEMO_SECONDS); needs setup and build once
 	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --no-fail-fast \
 	    --test cluster -- --ignored --test-threads=1 --skip replicas:: --skip homes::costs::
 	TROUPE_KILLS=200 TROUPE_POWER_CUTS=200 $(CARGO) test --workspace --lib -- tests::kill tests::power::compactions --skip log::
 	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --test assistant -- --ignored destroyed_nodes::
+	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --test gateway -- --ignored --nocapture connections::large_results::
 	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --test operations -- --ignored demo::
 
 fuzz: ## ten minutes of words that no client or server has thought of, for the parsers of JSON-RPC and of headers; then damaged files
@@ -196,6 +203,10 @@ bench-people: ## what 5,000 sleeping people cost idle nodes, and how long one wa
 bench-local-models: ## what the models of another node add to a spoken answer, and how soon a long document can be searched; needs setup once
 	$(CARGO) build --workspace --bins --test assistant
 	TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory $(CARGO) test --workspace --test assistant -- --ignored --nocapture --test-threads=1 local_models::costs::
+
+bench-distance: ## the round trips of calls to a distant HTTPS server after pauses, beside nginx; needs setup once
+	$(CARGO) build --workspace --bins --test gateway
+	TROUPE_BIN="$(DEBUG_BIN)" $(CARGO) test --workspace --test gateway -- --ignored --nocapture connections::distance::
 
 bench-chats: ## what a turn with 40 kB of results costs each of one, five and seven nodes, beside the last release, and searches beyond the budget of memory; builds that release once
 	[ -x "$(RELEASED)" ] || tests/released $(RELEASED_COMMIT) "$(RELEASED)"

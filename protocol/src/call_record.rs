@@ -51,6 +51,13 @@ pub enum CallRecordOutcome {
     Lost,
 }
 
+impl CallRecordOutcome {
+    /// Whether the call ended without the result that it asked for.
+    pub fn is_failure(self) -> bool {
+        matches!(self, Self::ToolError | Self::Lost)
+    }
+}
+
 /// One call of a tool, prompt or resource.
 #[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -96,7 +103,7 @@ pub struct CallRecord {
     pub guards: Vec<String>,
     /// Start of the server's error message or of the reason for a lost call, with sensitive data and the call's arguments masked.
     pub error: Option<String>,
-    /// The node that failed during the call. Unless the outcome is `lost`, the call was repeated.
+    /// The node that failed or left during the call. Unless the outcome is `lost`, the call was repeated.
     pub interrupted_by: Option<NodeId>,
     /// What refused the call, or ended it while it ran.
     pub decided_by: Option<Decider>,
@@ -182,6 +189,9 @@ pub struct CallRecordQuery {
     pub tool: Option<String>,
     /// Only this outcome.
     pub outcome: Option<CallRecordOutcome>,
+    /// With `true`, only the outcomes `tool_error` and `lost`; with `false`, only the others.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failed: Option<bool>,
     /// Only this MCP method, such as `tools/call`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub method: Option<String>,
@@ -238,6 +248,9 @@ impl CallRecordQuery {
                 .is_none_or(|wanted| matches(wanted, &record.server))
             && self.tool.as_ref().is_none_or(tool)
             && self.outcome.is_none_or(|outcome| record.outcome == outcome)
+            && self
+                .failed
+                .is_none_or(|failed| record.outcome.is_failure() == failed)
             && self.method.as_ref().is_none_or(|method| record.method == *method)
             && self.node.is_none_or(|node| record.node == node)
             && self

@@ -13,6 +13,10 @@ use utoipa::ToSchema;
 use crate::id::CorrelationId;
 use crate::remedy::FailureDetails;
 use crate::sandbox::SandboxRefusal;
+use crate::text::abridged;
+
+/// The longest text of an error, so that none repeats a large input.
+pub const DETAIL_BYTES_MAX: usize = 32 * 1024;
 
 pub use reason::ProblemReason;
 
@@ -719,7 +723,7 @@ impl Problem {
             kind: format!("/errors/{code}"),
             title: entry.title.to_owned(),
             status: entry.http_status,
-            detail: detail.into(),
+            detail: abridged(&detail.into(), DETAIL_BYTES_MAX).into_owned(),
             code: code.to_string(),
             instance: None,
             correlation_id: None,

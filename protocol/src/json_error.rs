@@ -2,6 +2,11 @@
 
 use serde::de::DeserializeOwned;
 
+use crate::text::abridged;
+
+/// A field's path and serde's message may both quote the input.
+const QUOTING_BYTES_MAX: usize = 2 * 1024;
+
 /// Why a JSON document cannot be read.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum JsonError {
@@ -30,7 +35,7 @@ fn syntax_error(error: serde_json::Error) -> JsonError {
 }
 
 fn describe(error: serde_path_to_error::Error<serde_json::Error>) -> JsonError {
-    let field = error.path().to_string();
+    let field = abridged(&error.path().to_string(), QUOTING_BYTES_MAX).into_owned();
     let error = error.into_inner();
     if !error.is_data() {
         return syntax_error(error);
@@ -40,7 +45,7 @@ fn describe(error: serde_path_to_error::Error<serde_json::Error>) -> JsonError {
         Some((message, place)) => (message, format!(" (line {place})")),
         None => (text.as_str(), String::new()),
     };
-    let message = explained(message);
+    let message = explained(&abridged(message, QUOTING_BYTES_MAX));
     let is_whole_document = field == ".";
     if is_whole_document {
         JsonError::Structure(format!("{message}{place}"))

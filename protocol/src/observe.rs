@@ -37,8 +37,7 @@ pub enum ExitReason {
     Normal,
     /// The supervisor or an operator stopped the actor.
     Shutdown,
-    /// An operator drained the actor: it finished its queued messages and stopped. It stays stopped until it is
-    /// restarted.
+    /// An operator drained the actor: it finished its queued messages, and its supervisor restarts it.
     Drained,
     /// An operator restarted the actor.
     RestartRequested,
@@ -72,7 +71,7 @@ pub enum ExitReason {
 impl ExitReason {
     /// Whether a transient actor is not restarted after this exit.
     pub fn is_clean(&self) -> bool {
-        matches!(self, Self::Normal | Self::Shutdown | Self::Drained)
+        matches!(self, Self::Normal | Self::Shutdown)
     }
 }
 
@@ -378,7 +377,7 @@ pub enum ActorCommand {
     Suspend,
     /// Resume the actor.
     Resume,
-    /// Finish the queued messages, refuse new ones, then stop.
+    /// Finish the queued messages, refuse new ones meanwhile, then restart.
     Drain,
     /// Stop the actor immediately, even while it handles a message. Its supervisor decides whether to restart it.
     Kill,

@@ -33,6 +33,17 @@ pub fn shortened(text: &str, chars_max: usize) -> String {
     }
 }
 
+/// A text within `bytes_max` bytes. An ellipsis replaces its middle: an error begins with what is wrong, and ends with what is right.
+pub fn abridged(text: &str, bytes_max: usize) -> Cow<'_, str> {
+    if text.len() <= bytes_max {
+        return Cow::Borrowed(text);
+    }
+    let kept = bytes_max.saturating_sub('…'.len_utf8()) / 2;
+    let head = &text[..text.floor_char_boundary(kept)];
+    let tail = &text[text.ceil_char_boundary(text.len() - kept)..];
+    Cow::Owned(format!("{head}…{tail}"))
+}
+
 /// Like [`shortened`], but the text ends between two words, because a part of a number would be a wrong number.
 pub fn shortened_between_words(text: &str, chars_max: usize) -> String {
     let Some((end, next)) = text.char_indices().nth(chars_max) else {

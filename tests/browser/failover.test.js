@@ -176,11 +176,11 @@ test("a killed node is reported with the numbers of the call records, and its pa
   await visit(page, `/console/traces/${repeated[0].correlation_id}`);
   // The killed node may have further calls of this trace, so the trace lists its call instead of opening it.
   await page.locator("main header").getByText("answered").waitFor();
-  await page.getByText(`${name} failed during the call; the call was repeated`).waitFor();
+  await page.getByText(`The call lost its connection to ${name}, and was repeated`).waitFor();
   await page.getByRole("list", { name: "Calls" }).getByRole("link", { name: /^crm · wait_and_read/ }).click();
   await page.waitForURL(new RegExp(`/console/calls/${repeated[0].id}$`));
   await page.locator("main header").getByText("answered").waitFor();
-  await page.getByRole("region", { name: "Call", exact: true }).getByText(`${name} failed during the call; the call was repeated`).waitFor();
+  await page.getByRole("region", { name: "Call", exact: true }).getByText(`The call lost its connection to ${name}, and was repeated`).waitFor();
   await assertAccessibleOnAllScreens(page, "repeated-call");
   await lostPage.waitForURL((url) => others.some(({ base }) => url.href === `${base}/#/console/calls?server=crm`));
   await lostPage.getByText("the call was repeated").waitFor();

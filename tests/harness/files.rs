@@ -10,7 +10,7 @@ use flate2::{Compress, Compression, FlushCompress};
 /// Lines of a page, below each other.
 const LINE_POINTS: u32 = 14;
 
-/// The files below a folder that contain an ASCII word, also within gzip. Follows no links. A running node may remove files meanwhile.
+/// The files below a folder that contain an ASCII word, also within gzip and Zstandard. Follows no links. A running node may remove files meanwhile.
 pub fn files_containing(folder: &Path, word: &str) -> Vec<PathBuf> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
@@ -34,6 +34,7 @@ fn contains(bytes: &[u8], word: &str) -> bool {
     // Other files give nothing, and an unfinished one gives its beginning.
     let mut unpacked = Vec::new();
     let _ = MultiGzDecoder::new(bytes).read_to_end(&mut unpacked);
+    let _ = zstd::stream::copy_decode(bytes, &mut unpacked);
     String::from_utf8_lossy(bytes).contains(word) || String::from_utf8_lossy(&unpacked).contains(word)
 }
 

@@ -115,6 +115,16 @@ impl Nginx {
         Self::run(listen, &blocks).await
     }
 
+    /// Starts nginx on this port in front of an HTTPS server, to which it keeps its connections.
+    pub async fn start_before_https(port: u16, server: SocketAddr) -> Option<Self> {
+        let listen = SocketAddr::from(([127, 0, 0, 1], port));
+        let pass = "proxy_pass https://far; proxy_http_version 1.1; proxy_set_header Connection \"\";";
+        let blocks = format!(
+            "upstream far {{ server {server}; keepalive 8; }}\nserver {{ listen {listen}; location / {{ {pass} }} }}"
+        );
+        Self::run(listen, &blocks).await
+    }
+
     async fn run(listen: SocketAddr, blocks: &str) -> Option<Self> {
         let program = program()?;
         let folder = tempfile::tempdir().expect("a temporary folder");

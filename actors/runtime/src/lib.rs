@@ -10,6 +10,7 @@
 //! | [`trace`] | tracing a request through the actors, and exporting its spans |
 //! | [`acting`] | on whose behalf a task works |
 //! | [`dead_letters`] | messages that could not be delivered |
+//! | [`fair_share`] | bounds that all callers share; [`result_memory`] is that for the results of servers |
 //! | [`timers`] | timeouts that requests rarely reach |
 //! | [`clock`], `periodic`, `blocking` | the time of day, periodic work, and work that blocks its thread |
 //! | [`warnings`] | warnings for operators, derived from the actors' reports |
@@ -20,8 +21,8 @@
 //! current message, whose sender gets an error at once.
 //!
 //! State snapshots are answered ahead of queued messages, so that an actor with a long queue can be inspected; a busy
-//! one answers `Timeout` with its last known state. A restart by an operator does not count towards the restart
-//! limit, and a drained actor stays down until it is started.
+//! one answers `Timeout` with its last known state. An operator's restart or drain does not count towards the
+//! restart limit, and no command of an operator leaves an actor down.
 
 pub mod acting;
 pub mod actor;
@@ -30,9 +31,11 @@ mod boxed;
 pub mod clock;
 pub mod dead_letters;
 pub mod deadline;
+pub mod fair_share;
 pub mod metrics;
 mod opaque;
 mod periodic;
+pub mod result_memory;
 #[cfg(any(test, feature = "testkit"))]
 pub mod testkit;
 pub mod timers;

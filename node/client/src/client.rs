@@ -22,7 +22,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 use tokio_util::io::ReaderStream;
-use troupe_machine::data_dir_default;
+use troupe_machine::{SERVICE_DATA, SystemService, data_dir_default};
+use troupe_protocol::address::is_on_this_machine;
 use troupe_protocol::jsonrpc::edit::with_valid_escapes;
 use troupe_protocol::{
     api::{UNCONFIRMED_NODES_HEADER, WARNING_HEADER, WARNING_NAMES_HEADER},
@@ -54,8 +55,9 @@ pub(crate) const OUTCOME_UNKNOWN: &str = "the outcome is unknown, so check wheth
 const CALL_OUTCOME_UNKNOWN: &str = "the outcome is unknown, so check whether the request took effect. A long call may \
     continue; see `troupe call list --running`";
 
-/// Data folder of the system service.
-const SERVICE_DATA: &str = "/var/lib/troupe";
+/// File in each data folder that a node has used.
+const STORE_FILE: &str = "store.json";
+const START_ADVICE: &str = "start the node with `troupe up`";
 
 /// The content of [`NODE_FILE`].
 #[derive(Debug, Serialize, Deserialize)]
@@ -83,7 +85,26 @@ impl NodeFile {
 pub fn data_folder(target: &Target) -> Result<PathBuf, CliError> {
     match &target.data {
         Some(folder) => Ok(folder.clone()),
-        None => Ok(folder_with_node(data_dir_default()?, Path::new(SERVICE_DATA))),
+        None => default_folder(),
+    }
+}
+
+fn default_folder() -> Result<PathBuf, CliError> {
+    let own = data_dir_default()?;
+    Ok(match SystemService::installed() {
+        Some(service) => own_or_service(own, service.data, true),
+        // In the image, nothing but its running node tells of that folder.
+        None => own_or_service(own, SERVICE_DATA.into(), false),
+    })
+}
+
+/// How the node of this data folder is started.
+pub fn start_advice(folder: &Path) -> &'static str {
+    match SystemService::with_data(folder) {
+        Some(_) => {
+            "start the system service with `sudo systemctl restart troupe`; if it stays down, run `sudo troupe doctor`"
+        }
+        None => START_ADVICE,
     }
 }
 
@@ -500,8 +521,13 @@ pub struct NoConnection {
 impl NoConnection {
     /// Finds the cause of an error, which HTTP libraries wrap several times.
     pub fn of(base: &Url, error: &reqwest::Error) -> Self {
+        let advice = if is_on_this_machine(base) {
+            default_folder().map_or(START_ADVICE, |folder| start_advice(&folder))
+        } else {
+            "check the address, and that the node runs"
+        };
         let mut found = Self {
-            reason: format!("no node responds at {base}; start the node with `troupe up`"),
+            reason: format!("no node responds at {base}; {advice}"),
             is_lasting: false,
         };
         let mut next = error.source();
@@ -510,6 +536,15 @@ impl NoConnection {
                 found.note(base, failure);
             }
             next = cause.source();
+        }
+        if !found.is_lasting
+            && let Some(proxy) = crate::system::proxy_for(base)
+        {
+            found.reason = format!(
+                "cannot reach {base} through the proxy {} ({}); to connect directly, add the node's host to NO_PROXY",
+                proxy.origin().ascii_serialization(),
+                troupe_protocol::error::innermost(error)
+            );
         }
         found
     }
@@ -563,11 +598,12 @@ fn read_json(bytes: &[u8]) -> Result<Value, CliError> {
     })
 }
 
-/// The user's data folder, or the service's if a node runs only there and the user may read the folder.
-fn folder_with_node(own: PathBuf, service: &Path) -> PathBuf {
+/// The folder in which a node runs. If none does, the user's own if it has data, and else that of an installed service.
+fn own_or_service(own: PathBuf, service: PathBuf, is_installed: bool) -> PathBuf {
     let has_node = |folder: &Path| folder.join(NODE_FILE).exists();
-    if has_node(service) && !has_node(&own) {
-        service.to_owned()
+    let is_service_meant = has_node(&service) || (is_installed && !own.join(STORE_FILE).exists());
+    if is_service_meant && !has_node(&own) {
+        service
     } else {
         own
     }
@@ -580,7 +616,7 @@ pub fn certain_folder(target: &Target) -> Option<PathBuf> {
         return Some(folder.clone());
     }
     let own = data_dir_default().ok()?;
-    let service = PathBuf::from(SERVICE_DATA);
+    let service = SystemService::installed().map_or_else(|| SERVICE_DATA.into(), |service| service.data);
     let is_used = |folder: &Path| folder.join(ADMIN_KEY_FILE).exists();
     match (is_used(&own), is_used(&service)) {
         (true, true) if own != service => None,
@@ -595,12 +631,17 @@ pub fn certain_folder(target: &Target) -> Option<PathBuf> {
 /// [`CliError::NoNode`] if no node runs there.
 pub fn node_of(folder: &Path) -> Result<NodeFile, CliError> {
     let path = folder.join(NODE_FILE);
-    let text = fs::read_to_string(&path).map_err(|_| {
-        CliError::NoNode(format!(
-            "no running node uses the data folder {}; start the node with `troupe up`, or choose another node with \
-             --data DIR or --node URL",
-            folder.display()
-        ))
+    let text = fs::read_to_string(&path).map_err(|error| {
+        let shown = folder.display();
+        CliError::NoNode(match error.kind() {
+            io::ErrorKind::PermissionDenied => format!(
+                "you may not read the node's data folder {shown}; run the command with sudo, or use `troupe login URL`"
+            ),
+            _ => format!(
+                "no running node uses the data folder {shown}; {}, or choose another node with --data DIR or --node URL",
+                start_advice(folder)
+            ),
+        })
     })?;
     serde_json::from_str(&text)
         .map_err(|error| CliError::Failed(format!("cannot read {}: {error}", path.display())))
@@ -629,8 +670,13 @@ mod tests {
     fn commands_find_the_service_unless_the_user_runs_a_node() {
         let own = tempfile::tempdir().unwrap();
         let service = tempfile::tempdir().unwrap();
-        let found = || folder_with_node(own.path().to_owned(), service.path());
-        assert_eq!(found(), own.path(), "no node runs");
+        let found_if =
+            |is_installed| own_or_service(own.path().to_owned(), service.path().to_owned(), is_installed);
+        assert_eq!(found_if(false), own.path(), "there is no service");
+        let found = || found_if(true);
+        assert_eq!(found(), service.path(), "no node runs");
+        fs::write(own.path().join(STORE_FILE), "{}").unwrap();
+        assert_eq!(found(), own.path(), "the user has data");
         fs::write(service.path().join(NODE_FILE), "{}").unwrap();
         assert_eq!(found(), service.path());
         fs::write(own.path().join(NODE_FILE), "{}").unwrap();

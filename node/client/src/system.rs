@@ -1,11 +1,33 @@
 //! The clock and the HTTP client of commands, which run without the actors' runtime.
 #![expect(clippy::disallowed_methods, reason = "the one place for commands")]
 
+use hyper_util::client::proxy::matcher::Matcher;
+use troupe_protocol::address::is_on_this_machine;
+use url::Url;
+
+const PROXY_VARIABLES: [&str; 4] = ["HTTPS_PROXY", "https_proxy", "ALL_PROXY", "all_proxy"];
+
 pub(crate) fn now() -> jiff::Timestamp {
     jiff::Timestamp::now()
 }
 
-/// Commands reach nodes directly, whatever proxy the environment names.
 pub fn http_builder() -> reqwest::ClientBuilder {
-    reqwest::Client::builder().no_gzip().no_proxy()
+    reqwest::Client::builder()
+        .no_gzip()
+        .proxy(reqwest::Proxy::custom(proxy_for))
+}
+
+/// The proxy of the environment, for HTTPS to another machine. With plain HTTP, the proxy would see the key.
+pub(crate) fn proxy_for(node: &Url) -> Option<Url> {
+    if node.scheme() != "https" || is_on_this_machine(node) {
+        return None;
+    }
+    // It knows `NO_PROXY`, but leaves the credentials out of the proxy's URL.
+    Matcher::from_env().intercept(&node.as_str().parse().ok()?)?;
+    let named = PROXY_VARIABLES
+        .into_iter()
+        .flat_map(std::env::var)
+        .find(|value| !value.is_empty())?;
+    let scheme = if named.contains("://") { "" } else { "http://" };
+    format!("{scheme}{named}").parse().ok()
 }

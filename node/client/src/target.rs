@@ -10,8 +10,8 @@ const GENERAL_OPTIONS: &str = "General options";
 /// The node that commands talk to, and the output format.
 #[derive(Debug, Clone, Args)]
 pub struct Target {
-    /// Data folder of the node. It contains the node's address and API key [default: ~/.local/share/troupe; if only the
-    /// system service runs, /var/lib/troupe].
+    /// Data folder of the node. It contains the node's address and API key [default: ~/.local/share/troupe; that of the
+    /// system service, /var/lib/troupe, if only it runs or has data].
     #[arg(long, global = true, env = "TROUPE_DATA", value_name = "DIR", help_heading = GENERAL_OPTIONS)]
     pub data: Option<PathBuf>,
     /// URL of the node, such as http://127.0.0.1:7500 [default: that of `troupe login`, or else of the data folder].

@@ -1,5 +1,6 @@
 //! What a node and its commands both read on their machine.
 
+mod service;
 mod setup_files;
 
 use std::path::{Path, PathBuf};
@@ -7,6 +8,7 @@ use std::{env, fs, io};
 
 use troupe_protocol::text::decode_unicode;
 
+pub use service::{SERVICE_DATA, SystemService};
 pub use setup_files::read_setup_files;
 
 /// Files that Docker and Podman create in each container.

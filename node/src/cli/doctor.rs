@@ -7,7 +7,7 @@ mod upgrade;
 mod warnings;
 
 use std::{
-    fs,
+    fs, io,
     net::{SocketAddr, TcpListener},
     path::{Path, PathBuf},
     process::{Command, ExitCode, Stdio},
@@ -24,11 +24,12 @@ use troupe_client::output::{Output, Table, counted};
 use troupe_config as config;
 use troupe_config::{CLUSTER_LISTEN_DEFAULT, Config, Flags};
 use troupe_edge::certificates::CertificateFiles;
+use troupe_machine::SystemService;
 use troupe_outbound::programs::install_hint;
 use troupe_runtime::clock;
 use troupe_store::{Store, StoreError};
 
-use super::model;
+use super::{model, owner};
 
 /// Commands that registered servers often start with.
 const TOOLS: [(&str, &str); 4] = [
@@ -101,7 +102,8 @@ impl Check {
 }
 
 pub async fn run(target: &Target, args: DoctorArgs, output: Output) -> Result<ExitCode, CliError> {
-    let checks = examine(target, args).await;
+    let (target, config) = owner::enter(target, args.config)?;
+    let checks = examine(&target, DoctorArgs { config }).await;
     let healthy = checks.iter().all(|check| check.verdict != CheckVerdict::Error);
     output.show(
         json!({ "healthy": healthy, "checks": checks }),
@@ -191,8 +193,8 @@ async fn examine(target: &Target, args: DoctorArgs) -> Vec<Check> {
     }
     let for_nodes = config.cluster.listen.chosen().unwrap_or(CLUSTER_LISTEN_DEFAULT);
     let ports = [
-        ("port", config.edge.listen, "--listen"),
-        ("port for nodes", for_nodes, "--cluster-listen"),
+        ("port", config.edge.listen, "--listen or edge.listen"),
+        ("port for nodes", for_nodes, "--cluster-listen or cluster.listen"),
     ];
     let answering = if answers { node.as_ref() } else { None };
     let mut used = answering.into_iter().flat_map(|(_, node)| &node.addresses);
@@ -235,7 +237,14 @@ async fn node_check(target: &Target, node: Option<&(PathBuf, NodeFile)>) -> (Che
     let name = "node";
     let target = target_of(target, node);
     if node.is_none() && target.node.is_none() {
-        return (Check::new(name, CheckVerdict::Ok, "not running"), false);
+        let check = match target
+            .data
+            .filter(|folder| SystemService::with_data(folder).is_some())
+        {
+            Some(_) => stopped_service(),
+            None => Check::new(name, CheckVerdict::Ok, "not running"),
+        };
+        return (check, false);
     }
     let client = match Client::find(&target) {
         Ok(client) => client,
@@ -259,6 +268,32 @@ async fn node_check(target: &Target, node: Option<&(PathBuf, NodeFile)>) -> (Che
     }
 }
 
+/// A service that an operator has stopped is `inactive`; one that has failed is `failed`, or `activating` while it tries again.
+fn stopped_service() -> Check {
+    let asked = Command::new("systemctl").args(["is-active", "troupe"]).output();
+    let state = asked.map(|asked| String::from_utf8_lossy(&asked.stdout).trim().to_owned());
+    let (verdict, detail) = match state.as_deref() {
+        Ok("failed" | "activating") => (
+            CheckVerdict::Error,
+            "the system service does not start. See `sudo journalctl -u troupe`, mend the cause, and run `sudo systemctl restart troupe`",
+        ),
+        Ok("active") => (
+            CheckVerdict::Warning,
+            "the system service is starting, or its folder is not readable without sudo",
+        ),
+        Ok("inactive") => (
+            CheckVerdict::Warning,
+            "the system service is stopped; start it with `sudo systemctl start troupe`",
+        ),
+        // Without D-Bus, systemd answers only root.
+        _ => (
+            CheckVerdict::Warning,
+            "the system service does not respond; see `sudo systemctl status troupe`",
+        ),
+    };
+    Check::new("node", verdict, detail)
+}
+
 /// Whether the configured TLS certificate can be used.
 fn certificate(config: &Config) -> Option<Check> {
     let store = match CertificateFiles::new(&config.edge.tls)?.load() {
@@ -276,7 +311,8 @@ fn certificate(config: &Config) -> Option<Check> {
 
 fn data_folder(folder: &Path) -> Check {
     let name = "data folder";
-    if !folder.exists() {
+    // A folder that may not be reached is not missing.
+    if folder.try_exists().is_ok_and(|exists| !exists) {
         return Check::new(
             name,
             CheckVerdict::Ok,
@@ -340,8 +376,13 @@ fn records(folder: &Path) -> Option<Check> {
 fn admin_key(folder: &Path) -> Check {
     let name = "administrator key";
     let path = folder.join(ADMIN_KEY_FILE);
-    let Ok(metadata) = fs::metadata(&path) else {
-        return Check::new(name, CheckVerdict::Ok, "will be created at the first start");
+    let metadata = match fs::metadata(&path) {
+        Ok(metadata) => metadata,
+        Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
+            let detail = format!("cannot read {}: {error}", path.display());
+            return Check::new(name, CheckVerdict::Error, detail);
+        }
+        Err(_) => return Check::new(name, CheckVerdict::Ok, "will be created at the first start"),
     };
     #[cfg(unix)]
     {
@@ -367,6 +408,22 @@ fn port(name: &str, listen: SocketAddr, flag: &str, running: bool) -> Check {
             name,
             CheckVerdict::Ok,
             format!("{listen}: in use by a running node"),
+        ),
+        // The service may use ports below 1024, although its account may not.
+        Err(error)
+            if error.kind() == io::ErrorKind::PermissionDenied && SystemService::installed().is_some() =>
+        {
+            Check::note(
+                name,
+                format!("{listen}: only the system service may use this port"),
+            )
+        }
+        Err(error) if error.kind() == io::ErrorKind::AddrNotAvailable => Check::new(
+            name,
+            CheckVerdict::Warning,
+            format!(
+                "this machine does not have the address of {listen} now. Bring it up, or choose another with {flag}"
+            ),
         ),
         Err(error) => Check::new(
             name,

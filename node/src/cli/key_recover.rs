@@ -8,14 +8,13 @@ use troupe_client::client::ADMIN_KEY_FILE;
 use troupe_client::error::CliError;
 use troupe_client::output::Output;
 use troupe_identity::access::request_new_key;
-use troupe_machine::data_dir_default;
 use troupe_policy::audit::{self, NewAuditEvent};
 use troupe_protocol::access::Principal;
 
-use super::node_recover::open_stopped;
+use super::node_recover::{folder_to_recover, open_stopped};
 
 pub async fn run(target: &Target, output: Output) -> Result<ExitCode, CliError> {
-    let data = target.data.clone().map_or_else(data_dir_default, Ok)?;
+    let data = folder_to_recover(target)?;
     let (record, store) = open_stopped(&data)?;
     let file = data.join(ADMIN_KEY_FILE);
     if file.exists() {

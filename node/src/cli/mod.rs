@@ -18,6 +18,7 @@ mod log_layer;
 pub mod members;
 mod model;
 mod node_recover;
+mod owner;
 mod readers;
 mod recovery;
 mod rejoin;

@@ -85,9 +85,10 @@ pub async fn run(target: &Target, command: ModelCommand, output: Output) -> Resu
 }
 
 fn settings(target: &Target, args: ModelArgs) -> Result<Config, CliError> {
+    let (target, config) = super::owner::enter(target, args.config)?;
     let flags = Flags {
-        config: args.config,
-        data: target.data.clone(),
+        config,
+        data: target.data,
         ..Flags::default()
     };
     config::load(&flags, config::environment()).map_err(CliError::usage)

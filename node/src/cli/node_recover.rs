@@ -1,9 +1,11 @@
 //! `troupe node recover`: continues with the last node of a cluster that has lost its majority.
 
-use std::{path::Path, process::ExitCode};
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
 
 use serde_json::json;
 use troupe_client::Target;
+use troupe_client::client::start_advice;
 use troupe_client::cluster::node::RecoverArgs;
 use troupe_client::error::CliError;
 use troupe_client::output::{Output, counted};
@@ -18,10 +20,7 @@ use troupe_protocol::{access::Principal, cluster::NodeName};
 use troupe_store::{Store, StoreError};
 
 pub async fn run(target: &Target, args: RecoverArgs, output: Output) -> Result<ExitCode, CliError> {
-    let data = match &target.data {
-        Some(data) => data.clone(),
-        None => data_dir_default()?,
-    };
+    let data = folder_to_recover(target)?;
     let failed = |error: &dyn std::fmt::Display| {
         CliError::Failed(format!("cannot recover the node in {}: {error}", data.display()))
     };
@@ -32,8 +31,9 @@ pub async fn run(target: &Target, args: RecoverArgs, output: Output) -> Result<E
     let names: Vec<&str> = lost.iter().map(NodeName::as_str).collect();
     if lost.is_empty() {
         return Err(CliError::Usage(format!(
-            "node {} is the only member of its cluster and needs no recovery; start the node with `troupe up`",
-            record.name
+            "node {} is the only member of its cluster and needs no recovery; {}",
+            record.name,
+            start_advice(&data)
         )));
     }
     let incomplete_chats = incomplete_conversations(&store).map_err(|error| failed(&error))?;
@@ -77,13 +77,19 @@ pub async fn run(target: &Target, args: RecoverArgs, output: Output) -> Result<E
     let answer = json!({ "node": record.name, "removed": lost, "incomplete_chats": incomplete_chats });
     output.show(answer, |_: serde_json::Value| {
         format!(
-            "{} is now the only member of its cluster; removed: {}\nStart the node with `troupe up`. Other nodes can \
-             join with `troupe node invite` and an empty data folder.",
+            "{} is now the only member of its cluster; removed: {}\nNow {}. Other nodes can join with \
+             `troupe node invite` and an empty data folder.",
             record.name,
-            names.join(", ")
+            names.join(", "),
+            start_advice(&data)
         )
     })?;
     Ok(ExitCode::SUCCESS)
+}
+
+pub(super) fn folder_to_recover(target: &Target) -> Result<PathBuf, CliError> {
+    let (target, _) = super::owner::enter(target, None)?;
+    Ok(target.data.map_or_else(data_dir_default, Ok)?)
 }
 
 pub(super) fn open_stopped(data: &Path) -> Result<(NodeRecord, Store), CliError> {

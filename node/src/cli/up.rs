@@ -1,5 +1,6 @@
 //! `troupe up`: runs a node until it is stopped.
 
+use std::os::unix::fs::MetadataExt;
 use std::{
     fs,
     io::IsTerminal,
@@ -89,6 +90,27 @@ pub struct UpArgs {
     log_format: Option<LogFormat>,
 }
 
+/// Without flags, a second and empty cluster would take the service's port. In its folder, root would leave files that it cannot read.
+fn refuse_place_of_service(target: &Target, args: &UpArgs) -> Result<(), CliError> {
+    let Some(service) = super::owner::service_meant(target, args.config.as_deref()) else {
+        return Ok(());
+    };
+    let is_refused = match target.data {
+        Some(_) => {
+            rustix::process::geteuid().is_root()
+                && std::fs::metadata(&service.data).is_ok_and(|folder| folder.uid() != 0)
+        }
+        None => args.listen.is_none() && !data_dir_default().is_ok_and(|own| is_member(&own)),
+    };
+    if !is_refused {
+        return Ok(());
+    }
+    Err(CliError::Usage(format!(
+        "this machine's node is the system service; {}. For a further node, choose its folder and port with --data DIR and --listen ADDRESS",
+        troupe_client::client::start_advice(&service.data)
+    )))
+}
+
 pub fn run(target: &Target, args: UpArgs) -> Result<ExitCode, CliError> {
     if args.demo {
         let own_node = Flags {
@@ -98,6 +120,7 @@ pub fn run(target: &Target, args: UpArgs) -> Result<ExitCode, CliError> {
         };
         return super::in_runtime(super::demo::run(args.listen, &own_node));
     }
+    refuse_place_of_service(target, &args)?;
     let flags = Flags {
         config: args.config,
         data: target.data.clone(),

@@ -41,9 +41,11 @@ use troupe_blobs::BlobService;
 use troupe_cluster::StartedCluster;
 use troupe_cluster::identity::NodeRecord;
 use troupe_cluster::log::LogHandle;
+use troupe_connections::upstream::NodeMemory;
 use troupe_identity::access::{self, FirstStart};
 use troupe_processes::process::orphans;
 use troupe_protocol::{cluster::NodeName, observe::ExitReason};
+use troupe_runtime::result_memory;
 use troupe_runtime::{
     ActorPath, ChildSpec, Deadline, RestartStrategy, Root, SupervisorHandle, SupervisorSpec, System,
     SystemConfig,
@@ -85,6 +87,8 @@ impl Node {
         let (store, restarted) = open_store(&data, config.node.name.chosen().cloned()).await?;
         let listener = ports::listen(&mut config)?;
         let port = ports::node_port(&config.cluster, &store).await?;
+        let memory_bytes = NodeMemory::measure().map(|memory| memory.limit_bytes as usize);
+        result_memory::set_budget(memory_bytes, config.upstream.message_bytes_max.count());
         let system = System::new(SystemConfig::default());
         let top = ActorPath::new("node");
         let JoinedCluster {

@@ -83,6 +83,8 @@ warning_codes! {
     CompactionOverdue = "compaction_overdue",
         "The node has not compacted its data within `store.erase_within_ms`, so deleted data is still on the \
          disk.";
+    CopiesMissing = "copies_missing",
+        "Files of chats, documents or results have fewer copies than they should, because nodes cannot store them.";
     DiskAlmostFull = "disk_almost_full",
         "The disk of the data folder has little free space. The node refuses changes when the disk is full.";
     DiskFailed = "disk_failed",

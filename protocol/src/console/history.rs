@@ -29,6 +29,8 @@ pub struct CallHistoryQuery {
     pub node: Option<NodeId>,
     /// Outcome of the calls.
     pub outcome: Option<CallRecordOutcome>,
+    /// With `true`, only the outcomes `tool_error` and `lost`; with `false`, only the others.
+    pub failed: Option<bool>,
 }
 
 /// The calls of all nodes in a period. Groups with the most calls without a result come first, then the slowest.

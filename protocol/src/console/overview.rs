@@ -30,6 +30,9 @@ pub struct NodeOverview {
     pub name: String,
     /// State of the node.
     pub state: MemberState,
+    /// Whether the node is draining, and has handed over all its work.
+    #[serde(default)]
+    pub is_drained: bool,
     /// Whether the node is the leader.
     pub is_leader: bool,
     /// Whether the node is the one that responds.

@@ -7,6 +7,8 @@ use serde_json::value::RawValue;
 use smallvec::SmallVec;
 
 use super::{Message, raw, scan, string_in};
+use crate::error::DETAIL_BYTES_MAX;
+use crate::text::abridged;
 
 /// Changes to the members of one object. All other members stay as written.
 #[derive(Debug, Clone, Default)]
@@ -187,7 +189,7 @@ pub fn error_response(id: Option<&RawValue>, code: i64, message: &str, data: Opt
 /// An error object as JSON text. `data` is JSON text.
 pub fn error_object(code: i64, message: &str, data: Option<&str>) -> String {
     let mut error = format!(r#"{{"code":{code},"message":"#);
-    push_string(&mut error, message);
+    push_string(&mut error, &abridged(message, DETAIL_BYTES_MAX));
     if let Some(data) = data {
         error.push_str(r#","data":"#);
         error.push_str(data);

@@ -9,6 +9,7 @@ mod changes;
 mod clients;
 mod conformance;
 mod connect;
+mod connections;
 mod endings;
 mod endpoints;
 mod forwarding;

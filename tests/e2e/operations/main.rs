@@ -3,6 +3,7 @@
 mod backup;
 mod cli;
 mod compaction;
+mod controls;
 mod daily_commands;
 mod data_folders;
 mod demo;

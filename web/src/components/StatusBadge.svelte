@@ -5,7 +5,7 @@
 
   let { status, detail, bare = false }: { status: string; detail?: string | null; bare?: boolean } = $props();
   /** Statuses whose name says too little. */
-  const TEXTS: Record<string, string> = { ask: "approval needed", lost: "no result" };
+  const TEXTS: Record<string, string> = { ask: "approval needed" };
   const tone = $derived(toneOf(status));
 </script>
 

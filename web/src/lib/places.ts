@@ -49,7 +49,7 @@ export async function findPlaces(search: string, signal: AbortSignal): Promise<P
     ["Limit", readsRecords, () => named("/limits", (show) => withQuery("#/access/limits", { show }))],
     ["Guard", readsRecords, () => named("/guards", (show) => withQuery("#/access/guards", { show }))],
     ["Chat", true, async () => (await find<Page<{ id: string; title: string }>>("/conversations")).items.map(({ id, title }) => [title, `#/chat/${id}`])],
-    ["Actor", isOperator, async () => (await ask<ActorSummary>("/actors/summary", { search })).actors.map(({ id, path, node }) => [path, actorHref(id, node)])],
+    ["Actor", isOperator, async () => (await ask<ActorSummary>("/actors/summary", { search })).actors.map(({ path, node }) => [path, actorHref(path, node)])],
     ["Trace", isOperator, async () => (await ask<Page<TraceSummary>>("/traces", { search, limit: READ_MAX })).items.map(({ title, correlation_id }) => [title, `#/console/traces/${correlation_id}`])],
     ["Manual", true, async () => (await (await import("./manual/api")).searchManual(search)).map(({ title, href }) => [title, href])],
   ];

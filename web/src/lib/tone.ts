@@ -23,6 +23,7 @@ const BY_STATUS: Record<string, Tone> = {
   degraded: "warn",
   suspended: "warn",
   draining: "warn",
+  drained: "idle",
   expired: "warn",
   revoked: "bad",
   used_up: "bad",

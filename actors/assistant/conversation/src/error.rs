@@ -85,8 +85,10 @@ pub enum ConversationError {
         /// How many there may be.
         conversations_max: usize,
     },
-    /// All actors of this node have a running turn.
-    #[error("this node has reached its limit of {AWAKE_MAX} active conversations; retry later")]
+    /// Nearly all actors of this node have a running turn, and the rest is kept for people with fewer.
+    #[error(
+        "this node has no room for a further active conversation of yours (its limit is {AWAKE_MAX}); retry later"
+    )]
     TooManyAtWork,
     #[error(transparent)]
     Store(#[from] StoreError),

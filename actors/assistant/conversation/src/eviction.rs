@@ -15,6 +15,7 @@ use troupe_protocol::id::ConversationId;
 use super::messages::ConversationMessage;
 use super::storage::record::ConversationKind;
 use troupe_runtime::Mailbox;
+use troupe_runtime::fair_share::{Holder, admits};
 
 /// The idle time of a saved conversation: its user is likely to go on.
 const SAVED_IDLE: Duration = Duration::from_secs(300);
@@ -62,7 +63,7 @@ impl ActorActivity {
         RequestInFlight(Arc::clone(self))
     }
 
-    fn is_idle(&self) -> bool {
+    pub fn is_idle(&self) -> bool {
         self.requests.load(Ordering::SeqCst) == 0 && !self.is_at_work.load(Ordering::SeqCst)
     }
 }
@@ -82,6 +83,7 @@ impl Drop for RequestInFlight {
 pub struct AwakeActor {
     pub mailbox: Mailbox<ConversationMessage>,
     pub activity: Arc<ActorActivity>,
+    pub owner: Holder,
 }
 
 /// The actors that this node runs.
@@ -107,6 +109,17 @@ impl AwakeActors {
 
     pub fn len(&self) -> usize {
         self.0.len()
+    }
+
+    /// Whether a further conversation of this owner may begin to work.
+    pub fn admits_work(&self, owner: Holder, at_work_max: usize) -> bool {
+        // Most actors are idle, so they are looked at only when their number alone would not do.
+        if admits(at_work_max, self.len(), 1, || self.len()) {
+            return true;
+        }
+        let at_work = || self.0.values().filter(|actor| !actor.activity.is_idle());
+        let own = || at_work().filter(|actor| actor.owner == owner).count();
+        admits(at_work_max, at_work().count(), 1, own)
     }
 
     /// Removes the actors that this applies to.
@@ -154,10 +167,29 @@ mod tests {
             let actor = AwakeActor {
                 mailbox: Mailbox::new(&system, path, 4),
                 activity: ActorActivity::new(idle_time(*kind), Instant::now()),
+                owner: Holder::named("ada"),
             };
             actors.insert(id(number), actor);
         }
         actors
+    }
+
+    #[tokio::test]
+    async fn one_owner_leaves_room_for_the_conversations_of_others() {
+        let actors = awake(&[ConversationKind::Saved; 110]);
+        let [ada, bob] = ["ada", "bob"].map(Holder::named);
+        let mut requests = Vec::new();
+        while actors.admits_work(ada, 110) {
+            requests.push(
+                actors
+                    .get(id(requests.len() as u128 + 1))
+                    .unwrap()
+                    .activity
+                    .request(),
+            );
+        }
+        assert_eq!(requests.len(), 100);
+        assert!(actors.admits_work(bob, 110));
     }
 
     #[tokio::test(start_paused = true)]

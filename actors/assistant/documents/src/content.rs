@@ -86,7 +86,7 @@ impl DocumentsHandle {
             self.ready(&[id], principal, deadline).await?;
         }
         let (entry, text) = self.text_of(id, principal, deadline).await?;
-        let bytes = self.shared.tools.files.get(&text, deadline).await?;
+        let bytes = self.shared.tools.files.get_derived(&text, deadline).await?;
         let read = move || excerpt(&entry, &String::from_utf8_lossy(&bytes), start, length);
         let read = blocking(read).await;
         read.unwrap_or(Err(DocumentError::Unreadable(ReadError::Stopped)))

@@ -158,6 +158,8 @@ pub enum DocumentError {
     /// Too few nodes have the file, or no reachable node has it.
     #[error("{0}")]
     Copies(String),
+    #[error("cannot compress or decompress the text or index of a document: {0}")]
+    Compression(String),
     #[error(
         "no reachable node has the search index of {0:?}. Start the other nodes, or remove the document and add it again"
     )]
@@ -242,6 +244,7 @@ impl Coded for DocumentError {
             Self::Full(_) | Self::CountQuota(_) | Self::SizeQuota { .. } => Code::TooManyDocuments,
             Self::TooLarge { .. } => Code::BodyTooLarge,
             Self::Copies(_) => Code::NoQuorum,
+            Self::Compression(_) => Code::Internal,
             Self::IndexUnavailable(_) => Code::NodeUnreachable,
             Self::NotReady(_) => Code::DeadlineExceeded,
             Self::Write(error) => error.code(),

@@ -1,11 +1,17 @@
 //! The large bytes of documents. The blob service places them, and they are on as many disks as a majority before anything refers
 //! to them. A node that reads one of another node keeps a copy until the next repair.
 //!
+//! Texts and indexes are compressed. An original is stored as it came: the parser reads it in place, and most formats are compressed already.
+//!
 //! Several documents may need a blob, so none is removed with its document: the blob service removes those that no owner needs.
 
+pub(crate) mod compression;
 #[cfg(test)]
 mod tests;
 
+use std::fs::File;
+use std::io::{self, Cursor};
+use std::ops::Range;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -14,7 +20,7 @@ use futures::stream::{self, FuturesUnordered, StreamExt, TryStreamExt};
 use troupe_blobs::{BlobError, BlobService, id_of};
 use troupe_cluster::{ClusterError, ClusterHandle};
 use troupe_protocol::id::NodeId;
-use troupe_runtime::Deadline;
+use troupe_runtime::{Deadline, blocking};
 use troupe_store::life_cycle::PersonalData;
 use troupe_store::{BlobId, Store, StoreError, TypedTree};
 
@@ -57,6 +63,56 @@ impl DocumentFiles {
         let id = id_of(&content).await;
         self.keep_as(&id, content).await?;
         Ok(id)
+    }
+
+    /// As [`keep`](Self::keep), for the text or the index of this original. A text that is the original itself shares its blob.
+    ///
+    /// # Errors
+    /// As there.
+    pub async fn keep_derived(
+        &self,
+        content: Bytes,
+        original: Option<&BlobId>,
+    ) -> Result<BlobId, DocumentError> {
+        if let Some(original) = original
+            && id_of(&content).await == *original
+        {
+            self.keep_as(original, content).await?;
+            return Ok(original.clone());
+        }
+        if !self.blobs.replicas().is_supported() {
+            return self.keep(content).await;
+        }
+        let compressed = run_codec(move || compression::compress(content)).await?;
+        self.keep(compressed).await
+    }
+
+    /// A text or an index, fetched as by [`get`](Self::get).
+    ///
+    /// # Errors
+    /// As there.
+    pub async fn get_derived(&self, id: &BlobId, deadline: Deadline) -> Result<Bytes, DocumentError> {
+        let stored = self.get(id, deadline).await?;
+        run_codec(move || compression::decompress(stored)).await
+    }
+
+    /// A part of a text. A file of this node is not checked against its digest, unless it cannot be read.
+    ///
+    /// # Errors
+    /// As [`get`](Self::get).
+    pub async fn get_part(
+        &self,
+        id: &BlobId,
+        range: Range<u64>,
+        deadline: Deadline,
+    ) -> Result<Bytes, DocumentError> {
+        let path = self.blobs.path(id);
+        let wanted = range.clone();
+        if let Ok(part) = run_codec(move || compression::read_part(File::open(path)?, wanted)).await {
+            return Ok(part);
+        }
+        let stored = self.get(id, deadline).await?;
+        run_codec(move || compression::read_part(Cursor::new(stored), range)).await
     }
 
     /// As [`keep`](Self::keep), with an id that was computed before: hashing a large file takes a while.
@@ -156,4 +212,13 @@ impl DocumentFiles {
         self.get(id, deadline).await?;
         Ok(self.blobs.path(id))
     }
+}
+
+async fn run_codec(
+    work: impl FnOnce() -> io::Result<Bytes> + Send + 'static,
+) -> Result<Bytes, DocumentError> {
+    let done = blocking(work)
+        .await
+        .unwrap_or_else(|panic| Err(io::Error::other(panic)));
+    done.map_err(|error| DocumentError::Compression(error.to_string()))
 }

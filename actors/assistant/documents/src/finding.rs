@@ -390,23 +390,9 @@ impl DocumentSearcher<'_> {
             return Ok(None);
         };
         let files = &self.documents.shared.tools.files;
-        let length = (place.end - place.start) as usize;
-        let text = match files
-            .blobs
-            .read_part(&derived.text, place.start.into(), length)
-            .await?
-        {
-            Some(text) => text,
-            None => {
-                let deadline = Deadline::within(FETCH_TIMEOUT);
-                let whole = files.get(&derived.text, deadline).await?;
-                let range = place.start as usize..(place.end as usize).min(whole.len());
-                if range.start > range.end {
-                    return Ok(None);
-                }
-                whole.slice(range)
-            }
-        };
+        let range = place.start.into()..place.end.into();
+        let deadline = Deadline::within(FETCH_TIMEOUT);
+        let text = files.get_part(&derived.text, range, deadline).await?;
         let (heading, text) = place.shown(String::from_utf8_lossy(&text).into_owned());
         Ok(Some(Passage {
             document_id: entry.record.id,

@@ -24,8 +24,8 @@ pub async fn renew_terms(
     files: &DocumentFiles,
 ) -> Result<DerivedFiles, DocumentError> {
     let deadline = Deadline::within(FETCH_TIMEOUT);
-    let text = files.get(&derived.text, deadline).await?;
-    let segment = files.get(&derived.segment, deadline).await?;
+    let text = files.get_derived(&derived.text, deadline).await?;
+    let segment = files.get_derived(&derived.segment, deadline).await?;
     let reindex = move || {
         let text = String::from_utf8_lossy(&text);
         // The loading of an index reports a damaged one.
@@ -42,7 +42,7 @@ pub async fn renew_terms(
     renewed.terms_version = TERMS_VERSION;
     renewed.has_tables = has_tables;
     if let Some(bytes) = bytes.flatten() {
-        renewed.segment = files.keep(bytes.into()).await?;
+        renewed.segment = files.keep_derived(bytes.into(), None).await?;
     }
     Ok(renewed)
 }

@@ -109,7 +109,7 @@ async fn bring_in_line(
         let bytes = documents
             .tools
             .files
-            .get(id, Deadline::within(FETCH_TIMEOUT))
+            .get_derived(id, Deadline::within(FETCH_TIMEOUT))
             .await?;
         let read = blocking(move || IndexSegment::from_bytes(&bytes)).await;
         // A damaged segment is reported where it is loaded.

@@ -200,8 +200,8 @@ impl ProcessingJob<'_> {
         let pages = Some(segment.pages).filter(|pages| *pages > 0);
         let files = &self.tools.files;
         Ok(DerivedFiles {
-            text: files.keep(text).await?,
-            segment: files.keep(segment.to_bytes().into()).await?,
+            text: files.keep_derived(text, Some(&record.file)).await?,
+            segment: files.keep_derived(segment.to_bytes().into(), None).await?,
             passages: count,
             pages,
             has_vectors,
@@ -218,8 +218,8 @@ impl ProcessingJob<'_> {
     async fn known(&self, derived: &DerivedFiles) -> Result<SplitText, ProcessingError> {
         let deadline = Deadline::within(FETCH_TIMEOUT);
         let files = &self.tools.files;
-        let text = files.get(&derived.text, deadline).await?;
-        let segment = files.get(&derived.segment, deadline).await?;
+        let text = files.get_derived(&derived.text, deadline).await?;
+        let segment = files.get_derived(&derived.segment, deadline).await?;
         let damaged = || {
             DocumentError::Copies(
                 "another release of Troupe wrote the search index of this document; upgrade all nodes"
@@ -341,7 +341,7 @@ impl ProcessingJob<'_> {
             return Ok(());
         };
         let deadline = Deadline::within(FETCH_TIMEOUT);
-        let earlier = self.tools.files.get(&derived.text, deadline).await?;
+        let earlier = self.tools.files.get_derived(&derived.text, deadline).await?;
         let earlier = String::from_utf8_lossy(&earlier);
         match (image_refusal, guessed_encoding) {
             (Some(reason), _) if lacks_line_of(text, &earlier) => {

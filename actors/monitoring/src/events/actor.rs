@@ -335,7 +335,21 @@ impl EventsActor {
                 || registry.enabled().any(|entry| entry.name.as_str() == server);
             exists.then(|| event(ClusterEventKind::Server, server, announcement))
         };
-        self.events.announce("cluster/calls/", |_| states, describe).await
+        // A disabled server shows no warning. If one returns with the server, nothing has begun.
+        let with_disabled = |announced: &ObservedStates| {
+            for (id, state) in announced {
+                let server = state
+                    .split_once(' ')
+                    .and_then(|(server, _)| registry.entry(server));
+                if server.is_some_and(|entry| !entry.operation.enabled) {
+                    states.insert(id.clone(), state.clone());
+                }
+            }
+            states
+        };
+        self.events
+            .announce("cluster/calls/", with_disabled, describe)
+            .await
     }
 
     /// One event for each kind of warning, however many actors have it.

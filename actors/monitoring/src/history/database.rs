@@ -162,7 +162,8 @@ impl HistoryDatabase {
             )?;
             let values = params![step_s, since_s, until_s, query.server, query.tool, query.client, node, outcome];
             for row in select.query_map(values, read)? {
-                row?.into_iter().for_each(&mut visit);
+                let is_wanted = |row: &HistoryRow| query.failed.is_none_or(|failed| row.series.outcome.is_failure() == failed);
+                row?.into_iter().filter(is_wanted).for_each(&mut visit);
             }
             Ok(())
         })

@@ -8,7 +8,7 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
 
-use super::counting::HistoryRow;
+use super::counting::{DurationHistogram, HistoryRow};
 use super::report::ReportPeriod;
 use super::{HistoryError, HistoryHandle};
 
@@ -21,6 +21,8 @@ pub struct RecentTraffic {
     pub since: Timestamp,
     /// By the node that received the calls, and by server.
     pub routes: BTreeMap<(NodeId, String), RouteCalls>,
+    /// By server.
+    durations: BTreeMap<String, DurationHistogram>,
 }
 
 #[derive(Debug, Default, Clone, Copy)]
@@ -30,12 +32,20 @@ pub struct RouteCalls {
 }
 
 impl RecentTraffic {
+    pub fn median_ms(&self, server: &str) -> Option<f64> {
+        self.durations.get(server)?.percentile_ms(50)
+    }
+
     fn add(&mut self, row: HistoryRow) {
         if row.series.server.is_empty() || row.series.outcome == CallRecordOutcome::Refused {
             return;
         }
         let calls = row.durations.calls();
         let has_failed = row.series.has_failed();
+        self.durations
+            .entry(row.series.server.clone())
+            .or_default()
+            .add(&row.durations);
         let route = self.routes.entry((row.node, row.series.server)).or_default();
         route.calls += calls;
         if has_failed {
@@ -56,6 +66,7 @@ impl HistoryHandle {
             let mut traffic = RecentTraffic {
                 since: Timestamp::from_unix_ms(period.since_s * 1_000),
                 routes: BTreeMap::new(),
+                durations: BTreeMap::new(),
             };
             let all = CallHistoryQuery::default();
             stored.database.scan(period, &all, |row| traffic.add(row))?;

@@ -14,7 +14,6 @@ use troupe_protocol::observe::{
 
 use super::mailbox::{ControlMessage, MailboxState};
 use super::record::{ActorPhase, ActorRecord};
-use super::supervisor::SupervisorMessage;
 use crate::deadline::Deadline;
 use crate::metrics::KindTotals;
 
@@ -243,17 +242,7 @@ impl ActorDirectory {
         let record = port.record();
         tracing::info!(actor = %record.path, %command, "command");
         if record.phase() == ActorPhase::Stopped {
-            let supervisor = if command == ActorCommand::Restart {
-                record.supervisor.get()
-            } else {
-                None
-            };
-            let asked =
-                supervisor.map(|mailbox| mailbox.tell(SupervisorMessage::StartAgain(record.path.clone())));
-            return match asked {
-                Some(Ok(())) => Ok(()),
-                _ => Err(CommandError::Stopped(record.path.clone())),
-            };
+            return Err(CommandError::Stopped(record.path.clone()));
         }
         match command {
             ActorCommand::Restart => port.control(ControlMessage::Stop(ExitReason::RestartRequested)),

@@ -13,8 +13,7 @@ use troupe_protocol::observe::{
 };
 use troupe_protocol::time::Timestamp;
 
-use super::mailbox::{Mailbox, MailboxState};
-use super::supervisor::SupervisorMessage;
+use super::mailbox::MailboxState;
 use crate::clock;
 use crate::metrics::Metrics;
 
@@ -91,7 +90,6 @@ pub struct ActorRecord {
     pub tasks: AtomicU32,
     /// The actor's kind, and whether it is a supervisor; set at its first start.
     pub kind: OnceLock<(&'static str, bool)>,
-    pub supervisor: OnceLock<Mailbox<SupervisorMessage>>,
     suspended: AtomicBool,
     started_at: Timestamp,
     work: Mutex<MessageStats>,
@@ -115,7 +113,6 @@ impl ActorRecord {
             metrics: Metrics::default(),
             tasks: AtomicU32::new(0),
             kind: OnceLock::new(),
-            supervisor: OnceLock::new(),
             suspended: AtomicBool::new(false),
             started_at: clock::now(),
             work: Mutex::new(MessageStats::default()),

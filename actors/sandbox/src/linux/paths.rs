@@ -1,6 +1,7 @@
 //! The files that a program gets.
 
 mod refusals;
+mod unit;
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -146,6 +147,10 @@ impl SandboxPaths {
         }
         let shown = path.display();
         let missing = || {
+            let mounts = fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
+            if let Some(advice) = unit::hidden_path_advice(path, &mounts) {
+                return advice;
+            }
             let folder = path.parent().unwrap_or(path).display();
             let remedy = match access {
                 PathAccess::Write => format!("allow the server to write to {folder}"),

@@ -59,7 +59,7 @@ pub(super) async fn answers_any_path(target: &LoginTarget) -> bool {
 async fn has_endpoint(target: &LoginTarget, path: &str) -> bool {
     let status = async {
         let url = Url::parse(&target.url).ok()?.join(path).ok()?;
-        let client = http_client::for_mcp_server(&url, target.ca_certificate.as_deref(), None).ok()?;
+        let client = http_client::without_redirects(&url, target.ca_certificate.as_deref()).ok()?;
         let request = client.get(url).headers(target.headers.clone());
         let response = request.timeout(RESPONSE_TIMEOUT).send().await.ok()?;
         Some(response.status().as_u16())

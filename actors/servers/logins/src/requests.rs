@@ -13,6 +13,7 @@ use rmcp::transport::auth::{
     OAuthHttpRedirectPolicy, OAuthHttpRequest,
 };
 use troupe_outbound::http_client::{self, REDIRECTS_MAX};
+use troupe_outbound::token_response::in_standard_form;
 use url::Url;
 
 use super::network::{NetworkKind, address_in, has_private_address, network_of};
@@ -97,7 +98,7 @@ impl OAuthClient {
             *answer.status_mut() = response.status();
         }
         *answer.headers_mut() = response.headers().clone();
-        *answer.body_mut() = http_client::body_of(response, ANSWER_BYTES_MAX).await?;
+        *answer.body_mut() = in_standard_form(http_client::body_of(response, ANSWER_BYTES_MAX).await?);
         Ok(answer)
     }
 
@@ -120,14 +121,14 @@ impl OAuthClient {
         let mut has_address = true;
         let client = if self.target.has_origin_of(url) {
             headers.extend(self.target.headers.clone());
-            http_client::for_mcp_server(url, self.target.ca_certificate.as_deref(), None)?
+            http_client::without_redirects(url, self.target.ca_certificate.as_deref())?
         } else if let Some(host) = url.domain() {
             // Without an address, a proxy may still know the host.
             let addresses = self.network.addresses_of(host).await;
             has_address = !addresses.is_empty();
             http_client::for_checked(url, &addresses)?
         } else if address_in(url).is_some_and(|address| self.network.reaches(address)) {
-            http_client::for_mcp_server(url, None, None)?
+            http_client::without_redirects(url, None)?
         } else {
             return Err(OUT_OF_REACH.to_owned());
         };

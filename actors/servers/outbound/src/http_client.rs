@@ -19,6 +19,8 @@ use url::Url;
 pub const AGENT: &str = concat!("troupe/", env!("CARGO_PKG_VERSION"));
 /// Timeout for connecting, including TLS.
 pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+/// The longest pause after which a connection is reused if nothing is known of its server. Gunicorn closes it after 2 s.
+pub const IDLE_LIMIT_UNKNOWN: Duration = Duration::from_millis(1_500);
 /// Maximum number of redirects within one origin: some servers redirect `/mcp` to `/mcp/`.
 pub const REDIRECTS_MAX: usize = 3;
 /// A server with TLS rejects plain text with a TLS alert.
@@ -28,9 +30,6 @@ pub const NOT_HTTP: &str =
 const DOWNLOAD_REDIRECTS_MAX: usize = 10;
 /// Maximum number of clients with certificates or an IP address of their own that are kept for further connections.
 const CACHED_CLIENTS_MAX: usize = 256;
-/// How long an idle connection is kept. reqwest cannot read `Keep-Alive`, so this is the 5 s that Node and Apache announce, less
-/// 2 s for a busy server.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Maximum number of headers in a response. Node keeps 2,000.
 pub const HEADERS_MAX: usize = 2_048;
 
@@ -70,62 +69,99 @@ pub fn for_address(url: &Url) -> Result<Client, String> {
 pub fn for_server(url: &Url, ca_certificate: Option<&str>) -> Result<Client, String> {
     match ca_certificate {
         None => for_address(url),
-        Some(_) => cached_client(url, ca_certificate, None, true),
+        Some(_) => ClientRoute::new(url, ca_certificate, true).client(IDLE_LIMIT_UNKNOWN),
     }
 }
 
-/// As [`for_server`], but follows no redirects: after one, the caller must know whether the server has run the call.
-///
-/// With `ip`, the client connects directly to this address of the URL's name; TLS still verifies the name.
-pub fn for_mcp_server(url: &Url, ca_certificate: Option<&str>, ip: Option<IpAddr>) -> Result<Client, String> {
-    cached_client(url, ca_certificate, ip, false)
+/// As [`for_server`], but follows no redirects.
+pub fn without_redirects(url: &Url, ca_certificate: Option<&str>) -> Result<Client, String> {
+    ClientRoute::new(url, ca_certificate, false).client(IDLE_LIMIT_UNKNOWN)
 }
 
-fn cached_client(
-    url: &Url,
-    ca_certificate: Option<&str>,
-    ip: Option<IpAddr>,
-    follows_redirects: bool,
-) -> Result<Client, String> {
-    /// The certificates, whether proxies are ignored, whether redirects are followed, and the name with its address.
-    type Key = (Option<String>, bool, bool, Option<(String, IpAddr)>);
-    static CACHE: Mutex<BTreeMap<Key, Client>> = Mutex::new(BTreeMap::new());
-    let pinned = url.domain().zip(ip);
-    let is_direct = is_on_this_machine(url) || pinned.is_some();
-    let key: Key = (
-        ca_certificate.map(str::to_owned),
-        is_direct,
-        follows_redirects,
-        pinned.map(|(name, ip)| (name.to_owned(), ip)),
-    );
-    let mut cached = CACHE.lock();
-    if let Some(client) = cached.get(&key) {
-        return Ok(client.clone());
+/// How a client reaches a server.
+#[derive(Clone)]
+pub struct ClientRoute {
+    pub url: Url,
+    /// Trusted certificates in PEM format.
+    pub ca_certificate: Option<String>,
+    /// The address of the URL's name to which it connects directly; TLS still verifies the name.
+    pub ip: Option<IpAddr>,
+    /// Not for MCP: after a redirect, the caller must know whether the server has run the call.
+    pub follows_redirects: bool,
+}
+
+impl ClientRoute {
+    pub fn new(url: &Url, ca_certificate: Option<&str>, follows_redirects: bool) -> Self {
+        Self {
+            url: url.clone(),
+            ca_certificate: ca_certificate.map(str::to_owned),
+            ip: None,
+            follows_redirects,
+        }
     }
-    let tls = ca_certificate.map(super::trust::client_config).transpose()?;
-    let client = build(url, |mut builder| {
-        if let Some(tls) = tls {
-            builder = builder.tls_backend_preconfigured(tls);
-        }
-        if !follows_redirects {
-            builder = builder.redirect(redirect::Policy::none());
-        }
-        if let Some((name, ip)) = pinned {
-            // Port 0 stands for the port of the URL.
-            builder = builder.resolve(name, SocketAddr::new(ip, 0));
-        }
-        if is_direct { builder.no_proxy() } else { builder }
-    })?;
-    if cached.len() >= CACHED_CLIENTS_MAX {
-        cached.pop_first();
+
+    fn pinned(&self) -> Option<(&str, IpAddr)> {
+        self.url.domain().zip(self.ip)
     }
-    Ok(cached.entry(key).or_insert(client).clone())
+
+    fn is_direct(&self) -> bool {
+        is_on_this_machine(&self.url) || self.pinned().is_some()
+    }
+
+    /// The shared client for such routes, which reuses connections after a pause up to this limit.
+    pub(crate) fn client(&self, idle_limit: Duration) -> Result<Client, String> {
+        /// The certificates, whether proxies are ignored, whether redirects are followed, the name with its address, and the limit.
+        type Key = (Option<String>, bool, bool, Option<(String, IpAddr)>, Duration);
+        static CACHE: Mutex<BTreeMap<Key, Client>> = Mutex::new(BTreeMap::new());
+        let key: Key = (
+            self.ca_certificate.clone(),
+            self.is_direct(),
+            self.follows_redirects,
+            self.pinned().map(|(name, ip)| (name.to_owned(), ip)),
+            idle_limit,
+        );
+        let mut cached = CACHE.lock();
+        if let Some(client) = cached.get(&key) {
+            return Ok(client.clone());
+        }
+        let client = self.unshared_client(idle_limit)?;
+        if cached.len() >= CACHED_CLIENTS_MAX {
+            cached.pop_first();
+        }
+        Ok(cached.entry(key).or_insert(client).clone())
+    }
+
+    pub(crate) fn unshared_client(&self, idle_limit: Duration) -> Result<Client, String> {
+        let tls = self
+            .ca_certificate
+            .as_deref()
+            .map(super::trust::client_config)
+            .transpose()?;
+        build(&self.url, |mut builder| {
+            builder = builder.pool_idle_timeout(idle_limit);
+            if let Some(tls) = tls {
+                builder = builder.tls_backend_preconfigured(tls);
+            }
+            if !self.follows_redirects {
+                builder = builder.redirect(redirect::Policy::none());
+            }
+            if let Some((name, ip)) = self.pinned() {
+                // Port 0 stands for the port of the URL.
+                builder = builder.resolve(name, SocketAddr::new(ip, 0));
+            }
+            if self.is_direct() {
+                builder.no_proxy()
+            } else {
+                builder
+            }
+        })
+    }
 }
 
 fn build(url: &Url, adjust: impl FnOnce(ClientBuilder) -> ClientBuilder) -> Result<Client, String> {
     let builder = builder_for(url)
         .connect_timeout(CONNECT_TIMEOUT)
-        .pool_idle_timeout(IDLE_TIMEOUT)
+        .pool_idle_timeout(IDLE_LIMIT_UNKNOWN)
         .tcp_nodelay(true)
         .http1_allow_obsolete_multiline_headers_in_responses(true)
         .http1_max_headers(HEADERS_MAX)

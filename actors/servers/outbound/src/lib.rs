@@ -2,7 +2,7 @@
 //!
 //! # Layout
 //! - [`http_client`]: HTTP clients; [`trust`]: certificates of single servers; [`caller_name`]: the caller's name in headers
-//! - [`content_coding`]: compressed responses
+//! - [`keep_alive`]: how long connections are reused; [`content_coding`]: compressed responses; [`token_response`]: OAuth tokens
 //! - `error`: why a request got no reply; [`programs`]: programs that start servers, and how to install them
 //! - `options`: the settings of a connection beside its transport; [`runner`]: the command lines of `npx` and `uvx`
 //! - `personal_process`: how a further person's process differs from the administrator's
@@ -16,6 +16,7 @@ mod error;
 pub mod http_client;
 pub mod http_error;
 pub mod inline_secrets;
+pub mod keep_alive;
 mod local_call;
 mod options;
 mod personal_process;
@@ -23,6 +24,7 @@ pub mod programs;
 pub mod runner;
 mod script_host;
 pub mod sources;
+pub mod token_response;
 pub mod trust;
 
 pub use builtin::{BuiltinError, BuiltinServer};

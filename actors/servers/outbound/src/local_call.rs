@@ -7,11 +7,15 @@ use serde_json::json;
 use troupe_protocol::jsonrpc::Message;
 use troupe_protocol::mcp::method;
 use troupe_runtime::Deadline;
+use troupe_runtime::fair_share::Holder;
 
 use crate::caller_name::CallerHeaders;
 
 /// The calls in flight to a server, by their IDs.
 pub trait ProgressReceiver: Send + Sync {
+    /// Whose share of the memory the result of a call uses.
+    fn holder_of(&self, id: u64) -> Holder;
+
     /// Restarts the timeout of a call.
     fn restart_timeout(&self, id: u64);
 
@@ -62,6 +66,12 @@ impl LocalCall {
             result_use: ResultUse::Reading,
             reports_to: Some((table, id)),
         }
+    }
+
+    /// Whose share of the memory the result uses.
+    pub fn holder(&self) -> Holder {
+        let of_table = self.reports_to.as_ref().map(|(table, id)| table.holder_of(*id));
+        of_table.unwrap_or_else(|| Holder::of(None))
     }
 
     /// The longest time until the call times out, if it makes no progress.

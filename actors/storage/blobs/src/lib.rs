@@ -227,19 +227,6 @@ impl BlobService {
         Ok(None)
     }
 
-    /// A part of a blob on this node, which is not checked against the digest.
-    ///
-    /// # Errors
-    /// When the disk fails.
-    pub async fn read_part(
-        &self,
-        id: &BlobId,
-        start: u64,
-        length: usize,
-    ) -> Result<Option<Bytes>, StoreError> {
-        self.files().get_part(id, start, length).await
-    }
-
     /// Opens the file of a blob, if it is here and intact. Blocks while it reads the whole file.
     fn open_intact(&self, id: &BlobId) -> Result<Option<File>, StoreError> {
         let path = self.path(id);

@@ -41,6 +41,7 @@ pub(crate) struct UsageState {
     pub present: HashSet<BlobId>,
     /// Blobs whose files have another content. The next write replaces them.
     pub damaged: HashSet<BlobId>,
+    pub last_sweep_ms: Option<u64>,
 }
 
 impl UsageState {

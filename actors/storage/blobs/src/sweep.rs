@@ -61,7 +61,9 @@ impl BlobService {
             let _sweeping = service.0.sweeping.lock();
             service.0.usage.lock().begin_sweep(known_at);
             let swept = service.remove_unneeded();
-            service.0.usage.lock().spared = None;
+            let mut usage = service.0.usage.lock();
+            usage.spared = None;
+            usage.last_sweep_ms = Some(known_at.elapsed().as_millis() as u64);
             swept
         };
         self.in_background(sweep).await
@@ -184,6 +186,7 @@ impl Actor for BlobSweeper {
             "pinned": usage.pinned.len(),
             "expected": usage.expected.len(),
             "damaged": usage.damaged.len(),
+            "last_sweep_ms": usage.last_sweep_ms,
             "last_repair": *service.0.replicas.last_repair.lock(),
         })
     }

@@ -6,7 +6,7 @@
 use std::collections::HashSet;
 use std::fmt;
 use std::fs;
-use std::io::{ErrorKind, Read, Seek, SeekFrom, Write};
+use std::io::{ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use std::sync::Arc;
@@ -211,35 +211,6 @@ impl Blobs {
         let blobs = self.clone();
         let id = id.clone();
         self.off_the_async_threads(move || blobs.get_blocking(&id)).await
-    }
-
-    /// So many bytes of a blob from `start` on, fewer at its end, or `None` when there is no such blob. Not checked against the
-    /// name: for what was read whole since the node started.
-    ///
-    /// # Errors
-    /// When the disk fails.
-    pub async fn get_part(
-        &self,
-        id: &BlobId,
-        start: u64,
-        length: usize,
-    ) -> Result<Option<Bytes>, StoreError> {
-        let path = self.path(id);
-        self.off_the_async_threads(move || {
-            let read = || -> std::io::Result<Vec<u8>> {
-                let mut file = fs::File::open(&path)?;
-                file.seek(SeekFrom::Start(start))?;
-                let mut part = Vec::with_capacity(length);
-                file.take(length as u64).read_to_end(&mut part)?;
-                Ok(part)
-            };
-            match read() {
-                Ok(part) => Ok(Some(part.into())),
-                Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
-                Err(error) => Err(StoreError::file("read", &path, &error)),
-            }
-        })
-        .await
     }
 
     /// Whether there is such a blob.

@@ -39,6 +39,13 @@ pub enum StoreError {
         folder: PathBuf,
         reason: String,
     },
+    /// The process may not use a file of the data folder. No data is damaged.
+    #[error(
+        "cannot use {}: {reason}. The data is intact. The node's account must own all files of its data folder; as root, run \
+         `chown -R ACCOUNT: DATA_FOLDER`",
+        path.display()
+    )]
+    Denied { path: PathBuf, reason: String },
     /// The database does not open.
     #[error("cannot open the database in {}: {reason}. {REPLACE_DATABASE}", folder.display())]
     Unreadable { folder: PathBuf, reason: String },
@@ -190,11 +197,19 @@ impl StoreError {
         }
     }
 
-    /// The database did not open.
+    /// The database did not open. Only a cause that is not the system's refusal counts as damage.
     pub(super) fn unreadable(folder: &Path, reason: String) -> Self {
         let folder = folder.to_owned();
         if is_out_of_space(&reason) {
             Self::DiskFull { folder, reason }
+        } else if names_one_of(&reason, &[Errno::ACCESS, Errno::PERM]) {
+            Self::Denied { path: folder, reason }
+        } else if names_one_of(&reason, &[Errno::ROFS, Errno::MFILE, Errno::NFILE, Errno::NOMEM]) {
+            Self::File {
+                doing: "open the database in",
+                path: folder,
+                reason,
+            }
         } else {
             Self::Unreadable { folder, reason }
         }
@@ -217,11 +232,14 @@ impl StoreError {
     }
 }
 
-/// Whether an error's text names an exhausted disk, quota or file-size limit. The engine passes on the text alone, from
-/// panics in its debug form.
+/// Whether an error's text names an exhausted disk, quota or file-size limit.
 fn is_out_of_space(reason: &str) -> bool {
-    let errors = [Errno::NOSPC, Errno::DQUOT, Errno::FBIG].map(Errno::raw_os_error);
-    errors.iter().any(|error| {
+    names_one_of(reason, &[Errno::NOSPC, Errno::DQUOT, Errno::FBIG])
+}
+
+/// The engine passes on only the text of an error, from panics in its debug form.
+fn names_one_of(reason: &str, errors: &[Errno]) -> bool {
+    errors.iter().map(|error| error.raw_os_error()).any(|error| {
         reason.contains(&format!("(os error {error})")) || reason.contains(&format!("Os {{ code: {error},"))
     })
 }
@@ -233,6 +251,7 @@ impl Coded for StoreError {
             Self::Protected { .. } => Code::RecordProtected,
             Self::InUse { .. }
             | Self::DiskFull { .. }
+            | Self::Denied { .. }
             | Self::File { .. }
             | Self::Failed { .. }
             | Self::Overtaken { .. } => Code::StoreUnavailable,

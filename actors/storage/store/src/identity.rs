@@ -49,6 +49,9 @@ pub(super) fn refuse_missing_database(folder: &Path) -> Result<(), StoreError> {
     if read_identity_file(folder)?.is_none() || database.is_file() {
         return Ok(());
     }
+    if let Err(error) = database.try_exists() {
+        return Err(StoreError::unreadable(folder, error.to_string()));
+    }
     Err(StoreError::Lost {
         folder: folder.to_owned(),
         reason: format!("{} does not exist", database.display()),

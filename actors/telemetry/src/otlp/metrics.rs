@@ -32,7 +32,8 @@ pub fn metric_of(family: MetricFamily, period: Period) -> Option<Metric> {
         name if name.ends_with("_milliseconds") => "ms",
         name if name.ends_with("_microseconds") => "us",
         name if name.ends_with("_bytes") => "By",
-        _ => "1",
+        // Prometheus would append `_ratio` to a gauge with the unit 1.
+        _ => "",
     };
     let samples = family.samples.into_iter();
     let data = match family.kind {
@@ -50,7 +51,7 @@ pub fn metric_of(family: MetricFamily, period: Period) -> Option<Metric> {
         }),
         MetricKind::Histogram => Data::Histogram(Histogram {
             data_points: samples
-                .filter_map(|sample| histogram_point(sample, period))
+                .filter_map(|sample| histogram_point(sample, period, is_call_duration))
                 .collect(),
             aggregation_temporality: AggregationTemporality::Cumulative.into(),
         }),
@@ -84,14 +85,23 @@ fn number_point(sample: MetricSample, period: Period) -> Option<NumberDataPoint>
     })
 }
 
-fn histogram_point(sample: MetricSample, period: Period) -> Option<HistogramDataPoint> {
+fn histogram_point(
+    sample: MetricSample,
+    period: Period,
+    is_call_duration: bool,
+) -> Option<HistogramDataPoint> {
     let MetricValue::Distribution(distribution) = sample.value else {
         return None;
     };
     let count = distribution.count();
     let Distribution { sum, bounds, counts } = distribution;
+    let attributes = if is_call_duration {
+        conventional_attributes
+    } else {
+        attributes_of
+    };
     Some(HistogramDataPoint {
-        attributes: attributes_of(sample.labels),
+        attributes: attributes(sample.labels),
         start_time_unix_nano: period.started_unix_ns,
         time_unix_nano: period.read_unix_ns,
         count,
@@ -102,7 +112,16 @@ fn histogram_point(sample: MetricSample, period: Period) -> Option<HistogramData
     })
 }
 
+/// With the names that the alert rules use.
 fn attributes_of(labels: Vec<(&'static str, String)>) -> Vec<KeyValue> {
+    labels
+        .into_iter()
+        .map(|(name, value)| text(name, value))
+        .collect()
+}
+
+/// With the names of OpenTelemetry's conventions for MCP.
+fn conventional_attributes(labels: Vec<(&'static str, String)>) -> Vec<KeyValue> {
     let is_tool_call = labels
         .iter()
         .any(|(name, value)| *name == "method" && value == method::TOOLS_CALL);
@@ -167,7 +186,7 @@ mod tests {
             ("troupe_uptime_milliseconds", "ms"),
             ("troupe_link_round_trip_microseconds", "us"),
             ("troupe_link_sent_bytes", "By"),
-            ("troupe_calls", "1"),
+            ("troupe_calls", ""),
         ] {
             let mut family = MetricFamily::new(MetricKind::Counter, name, "");
             family.add(Vec::new(), 1_u64);

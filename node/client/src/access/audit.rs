@@ -8,6 +8,7 @@ use troupe_protocol::difference::FieldChange;
 use troupe_protocol::time::Timestamp;
 
 use crate::client::Client;
+use crate::cluster::call;
 use crate::cluster::call::{EXPORT_PAGE, export, moment, warn_of_missing};
 use crate::error::CliError;
 use crate::output::{Output, Table, in_one_line, or_dash};
@@ -85,7 +86,7 @@ pub async fn run(client: &Client, args: AuditArgs, output: Output) -> Result<Exi
         None => {}
     }
     let query = args.filters.parameters(args.limit);
-    let page = client.get(&["audit"], &query).await?;
+    let page = call::search(client, "audit", query, args.limit).await?;
     let unanswered = serde_json::from_value(page["unanswered"].clone()).unwrap_or_default();
     output.show(page, describe)?;
     warn_of_missing(client, "entries", unanswered, output).await;

@@ -45,7 +45,7 @@ pub enum ActorCommand {
     Resume(ActorSelector),
     /// Let a suspended actor handle its oldest waiting message.
     Step(ActorSelector),
-    /// Stop an actor after it has handled its queued messages. The actor refuses new messages.
+    /// Restart an actor after it has handled its queued messages. The actor refuses new messages meanwhile.
     Drain(ActorSelector),
     /// Stop an actor immediately; its current message is lost.
     Kill(ActorSelector),

@@ -1,10 +1,11 @@
 //! `troupe call …`
 
+use std::collections::BTreeSet;
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
-use serde_json::json;
+use serde_json::{Value, json};
 use troupe_protocol::{
     call_record::{CallExplanation, CallRecord, CallRecordOutcome, CallRecordPage, plain_name},
     error::Code,
@@ -83,10 +84,10 @@ pub struct CallFilters {
     /// Show only calls to this tool, such as delete_order, shop__delete_order or 'delete_*'; * stands for any characters.
     #[arg(long)]
     tool: Option<String>,
-    /// Show only calls with this outcome: answered, tool_error (the server returned an error), refused, cancelled or
-    /// lost (no MCP response arrived).
+    /// Show only calls with this outcome: answered, tool_error (the server returned an error), refused, cancelled,
+    /// lost (no MCP response arrived), or failed (tool_error or lost).
     #[arg(long, value_parser = outcome)]
-    outcome: Option<CallRecordOutcome>,
+    outcome: Option<(&'static str, String)>,
     /// Show only calls since this time (2026-12-01T00:00:00Z) or within this period (such as 2w, 30d, 12h, 5m or 20s).
     #[arg(long, value_name = "TIME", value_parser = moment)]
     since: Option<Timestamp>,
@@ -106,9 +107,13 @@ impl CallFilters {
     }
 }
 
-fn outcome(text: &str) -> Result<CallRecordOutcome, String> {
-    text.parse()
-        .map_err(|_| "expected answered, tool_error, refused, cancelled or lost".to_owned())
+/// The parameter that asks for this outcome.
+fn outcome(text: &str) -> Result<(&'static str, String), String> {
+    match text.parse::<CallRecordOutcome>() {
+        Ok(outcome) => Ok(("outcome", outcome.to_string())),
+        Err(_) if text == "failed" => Ok(("failed", true.to_string())),
+        Err(_) => Err("expected answered, tool_error, refused, cancelled, lost or failed".to_owned()),
+    }
 }
 
 /// A time, or how long ago it was.
@@ -145,7 +150,7 @@ pub async fn run(client: &Client, mut command: CallCommand, output: Output) -> R
         CallCommand::List { wanted, limit, .. } => {
             let names = wanted.names();
             let shows_running = wanted == CallFilters::default() && !output.json;
-            let answer = client.get(&["call-records"], &parameters(wanted, limit)).await;
+            let answer = search(client, "call-records", parameters(wanted, limit), limit).await;
             if answer
                 .as_ref()
                 .is_err_and(|error| error.has_code(Code::Forbidden))
@@ -256,6 +261,34 @@ struct ExportedPage<T> {
     unanswered: Vec<NodeId>,
 }
 
+/// The first `limit` matches as one page. A node ends a page early when it has read a lot, so this follows the cursor.
+pub(crate) async fn search(
+    client: &Client,
+    route: &str,
+    mut query: Vec<(&'static str, String)>,
+    limit: u32,
+) -> Result<Value, CliError> {
+    let mut items: Vec<Value> = Vec::new();
+    let mut unanswered = BTreeSet::new();
+    loop {
+        let mut answer = client.get(&[route], &query).await?;
+        let page =
+            ExportedPage::<Value>::deserialize(&answer).map_err(|error| CliError::unknown_format(&error))?;
+        items.extend(page.items);
+        unanswered.extend(page.unanswered);
+        let missing = (limit as usize).saturating_sub(items.len());
+        let (Some(cursor), 1..) = (page.next_cursor, missing) else {
+            if !unanswered.is_empty() {
+                answer["unanswered"] = json!(unanswered);
+            }
+            answer["items"] = items.into();
+            return Ok(answer);
+        };
+        query.retain(|(name, _)| !matches!(*name, "cursor" | "limit"));
+        query.extend([("cursor", cursor), ("limit", missing.to_string())]);
+    }
+}
+
 /// Prints all pages of a list as JSON lines, and returns whether the output is complete.
 pub(crate) async fn export<T: Serialize + DeserializeOwned>(
     client: &Client,
@@ -291,7 +324,6 @@ fn parameters(wanted: CallFilters, limit: u32) -> Vec<(&'static str, String)> {
         ("caller", wanted.caller),
         ("server", wanted.server),
         ("tool", wanted.tool),
-        ("outcome", wanted.outcome.map(|outcome| outcome.to_string())),
         ("since", wanted.since.map(|since| since.to_string())),
         ("until", wanted.until.map(|until| until.to_string())),
         ("limit", Some(limit.to_string())),
@@ -299,6 +331,7 @@ fn parameters(wanted: CallFilters, limit: u32) -> Vec<(&'static str, String)> {
     given
         .into_iter()
         .filter_map(|(name, value)| Some((name, value?)))
+        .chain(wanted.outcome)
         .collect()
 }
 
@@ -385,7 +418,7 @@ mod tests {
             caller: Some("ana".to_owned()),
             server: Some("shop".to_owned()),
             tool: Some("order".to_owned()),
-            outcome: Some(CallRecordOutcome::Refused),
+            outcome: outcome("refused").ok(),
             since: Some(Timestamp::from_unix_ms(0)),
             until: Some(Timestamp::from_unix_ms(1)),
         };

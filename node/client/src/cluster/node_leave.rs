@@ -140,6 +140,7 @@ impl KubernetesApi {
             |error: reqwest::Error| CliError::Failed(format!("cannot create an HTTP client: {error}"));
         let authorities = Certificate::from_pem_bundle(read("ca.crt")?.as_bytes()).map_err(failed)?;
         let http = crate::system::http_builder()
+            .no_proxy()
             .timeout(KUBERNETES_TIMEOUT)
             .tls_certs_only(authorities)
             .build()

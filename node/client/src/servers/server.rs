@@ -246,7 +246,7 @@ pub struct AddArgs {
     /// File with certificates in PEM format to trust for this server: that of its authority, or its own.
     ///
     /// The file has at most 32 KiB. The server's own certificate is accepted under any host name. OAuth logins do not
-    /// use the file; set SSL_CERT_FILE for them.
+    /// use the file; add the authority to the machine's store for them.
     #[arg(long, value_name = "FILE", conflicts_with = "command", help_heading = headings::URL)]
     ca_file: Option<String>,
     /// Name of an HTTP header of clients to pass on to the server, such as X-Tenant; can be repeated. Credentials are

@@ -199,6 +199,10 @@ fn admit(
     if request.extensions().get::<FromNode>().is_some() {
         return admit_from_node(state, access, request).map(Some);
     }
+    // HAProxy's check has no Host. A browser always sends one, so no foreign page gets here.
+    if matches!(request.uri().path(), "/readyz" | "/healthz") && !headers.contains_key(http::header::HOST) {
+        return Ok(None);
+    }
     match access {
         RouteAccess::Registry => drop(state.neighbourhood.check_host(headers, request.uri())?),
         _ => state.neighbourhood.check(headers, request.uri())?,

@@ -9,19 +9,19 @@ use bytes::{Bytes, BytesMut};
 use futures::StreamExt;
 use http::{HeaderMap, header};
 use http_body::Body as _;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
+use troupe_protocol::access::Principal;
 use troupe_protocol::error::{Code, innermost};
+use troupe_runtime::fair_share::{Holder, Share, SharedBudget};
 
+use super::caller::Caller;
 use super::problem::{ApiError, ApiResult};
 
 /// Memory for the bodies of all current requests. One connection may send a large body, but thousands at the same time must not
 /// exhaust the memory.
 pub const BODIES_BYTES_MAX: usize = 256 * 1024 * 1024;
-/// Unit of the budget, in bytes.
-const UNIT_BYTES: usize = 1024;
-/// Maximum size of a body from a client without credentials: below the unit of the budget, so that strangers cannot use it up.
-pub const STRANGERS_BYTES_MAX: usize = UNIT_BYTES - 1;
+/// Maximum size of a body from a client without credentials. Such a body does not use the budget: the connection's own buffer is larger.
+pub const STRANGERS_BYTES_MAX: usize = 1023;
 
 /// A body that is too large is read and discarded up to this size: a client that is still sending would otherwise get a
 /// connection reset instead of the response.
@@ -29,23 +29,6 @@ const DRAINED_BYTES_MAX: usize = 64 * 1024 * 1024;
 const DRAIN_TIME_MAX: Duration = Duration::from_secs(10);
 /// A client that has sent nothing for this time is waiting for the response.
 const DRAIN_PAUSE_MAX: Duration = Duration::from_millis(300);
-
-/// A memory budget for request bodies and other data from clients. Cheap to clone.
-#[derive(Debug, Clone)]
-pub struct BodyBudget(Arc<Semaphore>);
-
-impl BodyBudget {
-    /// A budget of this many bytes.
-    pub fn new(bytes_max: usize) -> Self {
-        Self(Arc::new(Semaphore::new(bytes_max / UNIT_BYTES)))
-    }
-}
-
-impl Default for BodyBudget {
-    fn default() -> Self {
-        Self::new(BODIES_BYTES_MAX)
-    }
-}
 
 /// Limits for a request body.
 #[derive(Debug)]
@@ -59,14 +42,14 @@ pub struct BodyLimits<'a> {
     /// The setting for `bytes_max`, the requests to which the limit applies, or advice; for the error text.
     pub because: &'static str,
     /// The budget of all bodies.
-    pub budget: &'a BodyBudget,
+    pub budget: &'a SharedBudget,
 }
 
 /// A complete body. It uses the budget until all its clones are dropped.
 #[derive(Debug, Clone)]
 pub struct WholeBody {
     bytes: Bytes,
-    _held: Option<Arc<OwnedSemaphorePermit>>,
+    _held: Option<Arc<Share>>,
 }
 
 impl WholeBody {
@@ -91,16 +74,28 @@ impl std::ops::Deref for WholeBody {
 /// (400) when the body ends too early.
 pub async fn read_body(request: Request, limits: &BodyLimits<'_>) -> ApiResult<WholeBody> {
     let (parts, body) = request.into_parts();
-    read_body_of(&parts.headers, body, limits).await
+    let caller = parts.extensions.get::<Caller>();
+    read_body_of(
+        &parts.headers,
+        body,
+        caller.map(|caller| &*caller.principal),
+        limits,
+    )
+    .await
 }
 
 /// As [`read_body`], for callers that need the headers afterwards.
-pub async fn read_body_of(headers: &HeaderMap, body: Body, limits: &BodyLimits<'_>) -> ApiResult<WholeBody> {
+pub async fn read_body_of(
+    headers: &HeaderMap,
+    body: Body,
+    sender: Option<&Principal>,
+    limits: &BodyLimits<'_>,
+) -> ApiResult<WholeBody> {
     let announced = content_length(headers);
     let waits_for_permission = headers.contains_key(header::EXPECT);
     let mut chunks = body.into_data_stream();
     let mut bytes = BodyBuffer::Nothing;
-    let mut held = BodyPermit::default();
+    let mut held: Option<Share> = None;
     let is_announced_too_large = announced.is_some_and(|length| length > limits.bytes_max as u64);
     let reading = async {
         if is_announced_too_large {
@@ -111,7 +106,12 @@ pub async fn read_body_of(headers: &HeaderMap, body: Body, limits: &BodyLimits<'
             if bytes.len() + chunk.len() > limits.bytes_max {
                 return Err(too_large(None, limits));
             }
-            held.grow_to(bytes.len() + chunk.len(), limits.budget)?;
+            let length = bytes.len() + chunk.len();
+            let new_share = || limits.budget.share(Holder::of(sender));
+            if length > STRANGERS_BYTES_MAX && !held.get_or_insert_with(new_share).try_grow_to(length) {
+                let detail = "the node has reached its memory limit for request bodies; retry";
+                return Err(ApiError::new(Code::TooManyRequests, detail));
+            }
             bytes.push(chunk);
             // The end of the stream would take another turn of the connection.
             if chunks.is_end_stream() {
@@ -126,7 +126,7 @@ pub async fn read_body_of(headers: &HeaderMap, body: Body, limits: &BodyLimits<'
     match read {
         Ok(()) => Ok(WholeBody {
             bytes: bytes.into_bytes(),
-            _held: held.0.map(Arc::new),
+            _held: held.map(Arc::new),
         }),
         Err(refusal) => {
             drop((bytes, held));
@@ -175,48 +175,6 @@ impl BodyBuffer {
             Self::Nothing => Bytes::new(),
             Self::One(bytes) => bytes,
             Self::Many(bytes) => bytes.freeze(),
-        }
-    }
-}
-
-/// The part of the budget that one body uses. Dropping the permit returns it.
-#[derive(Debug, Default)]
-pub struct BodyPermit(Option<OwnedSemaphorePermit>);
-
-impl BodyPermit {
-    fn grow_to(&mut self, bytes: usize, budget: &BodyBudget) -> ApiResult<()> {
-        if self.has_room_for(bytes, budget) {
-            Ok(())
-        } else {
-            let detail = "the node has reached its memory limit for request bodies; retry";
-            Err(ApiError::new(Code::TooManyRequests, detail))
-        }
-    }
-
-    /// Requests memory for this many bytes; returns whether enough was left.
-    pub fn has_room_for(&mut self, bytes: usize, budget: &BodyBudget) -> bool {
-        let has = self.0.as_ref().map_or(0, OwnedSemaphorePermit::num_permits);
-        // A small body costs nothing: the connection's own buffer is larger.
-        let wanted = (bytes / UNIT_BYTES).saturating_sub(has);
-        if wanted == 0 {
-            return true;
-        }
-        let more = u32::try_from(wanted)
-            .ok()
-            .and_then(|wanted| Arc::clone(&budget.0).try_acquire_many_owned(wanted).ok());
-        match (&mut self.0, more) {
-            (_, None) => return false,
-            (Some(held), Some(more)) => held.merge(more),
-            (none, more) => *none = more,
-        }
-        true
-    }
-
-    /// Returns the memory that exceeds this many bytes.
-    pub fn shrink_to(&mut self, bytes: usize) {
-        if let Some(held) = &mut self.0 {
-            let spare = held.num_permits().saturating_sub(bytes / UNIT_BYTES);
-            drop(held.split(spare));
         }
     }
 }
@@ -273,7 +231,7 @@ mod tests {
     use super::*;
     use futures::stream;
 
-    fn limits(budget: &BodyBudget) -> BodyLimits<'_> {
+    fn limits(budget: &SharedBudget) -> BodyLimits<'_> {
         BodyLimits {
             bytes_max: 10_000,
             timeout: Duration::from_secs(60),
@@ -289,7 +247,7 @@ mod tests {
         Request::new(Body::from_stream(stream::iter(chunks)))
     }
 
-    async fn status(request: Request, budget: &BodyBudget) -> u16 {
+    async fn status(request: Request, budget: &SharedBudget) -> u16 {
         read_body(request, &limits(budget))
             .await
             .map_or_else(|error| error.problem().status, |_| 200)
@@ -297,7 +255,7 @@ mod tests {
 
     #[tokio::test]
     async fn bodies_within_the_limit_are_read_completely() {
-        let budget = BodyBudget::default();
+        let budget = SharedBudget::new(BODIES_BYTES_MAX);
         for sizes in [&[][..], &[10_000], &[1, 9_999], &[3_000, 3_000, 3_000, 1_000]] {
             let body = read_body(in_chunks(sizes), &limits(&budget)).await.unwrap();
             assert_eq!(body.len(), sizes.iter().sum::<usize>());
@@ -306,7 +264,7 @@ mod tests {
 
     #[tokio::test]
     async fn oversized_bodies_are_rejected() {
-        let budget = BodyBudget::default();
+        let budget = SharedBudget::new(BODIES_BYTES_MAX);
         assert_eq!(status(in_chunks(&[5_000, 5_001]), &budget).await, 413);
         let mut announced = in_chunks(&[]);
         announced
@@ -322,30 +280,22 @@ mod tests {
             Some((Ok::<_, std::io::Error>(Bytes::from_static(b"x")), n + 1))
         });
         assert_eq!(
-            status(Request::new(Body::from_stream(drip)), &BodyBudget::default()).await,
+            status(
+                Request::new(Body::from_stream(drip)),
+                &SharedBudget::new(BODIES_BYTES_MAX)
+            )
+            .await,
             408
         );
     }
 
     #[tokio::test]
     async fn all_bodies_share_a_budget() {
-        let budget = BodyBudget::new(12_000);
+        let budget = SharedBudget::new(12_000);
         let first = read_body(in_chunks(&[9_000]), &limits(&budget)).await.unwrap();
         assert_eq!(status(in_chunks(&[6_000]), &budget).await, 429);
         assert_eq!(status(in_chunks(&[1_000]), &budget).await, 200);
         drop(first);
         assert_eq!(status(in_chunks(&[9_000]), &budget).await, 200);
-    }
-
-    #[test]
-    fn permits_grow_and_shrink() {
-        let budget = BodyBudget::new(12 * UNIT_BYTES);
-        let [mut one, mut other] = [BodyPermit::default(), BodyPermit::default()];
-        assert!(one.has_room_for(4 * UNIT_BYTES, &budget) && one.has_room_for(9 * UNIT_BYTES, &budget));
-        assert!(!other.has_room_for(4 * UNIT_BYTES, &budget));
-        one.shrink_to(8 * UNIT_BYTES);
-        assert!(other.has_room_for(4 * UNIT_BYTES, &budget));
-        one.shrink_to(0);
-        assert!(other.has_room_for(12 * UNIT_BYTES, &budget));
     }
 }

@@ -28,6 +28,7 @@ mod client_address;
 pub mod connections;
 pub mod consistency;
 mod cors;
+mod delivery;
 pub mod endings;
 pub mod extract;
 pub mod headers;

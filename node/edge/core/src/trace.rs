@@ -16,11 +16,13 @@ use troupe_protocol::{
     trace::{Outcome, TraceParent},
 };
 use troupe_runtime::acting;
+use troupe_runtime::result_memory::HeldResults;
 use troupe_runtime::trace::{self, new_correlation_id};
 
 use crate::audited::route_of;
 use crate::caller::Caller;
 use crate::cors::AllowedOrigins;
+use crate::delivery;
 use crate::problem::{self, ApiError, CORRELATION};
 use crate::rules::{RouteAccess, access_of, access_of_unrouted};
 use crate::state::EdgeState;
@@ -116,7 +118,9 @@ pub async fn answer<A: Future<Output = Response>>(
     let admitted = pin!(AssertUnwindSafe(auth::authorize(state, access, request, handler)).catch_unwind());
     let handled = pin!(CORRELATION.scope(id, async {
         traces.annotate("url.scheme", || scheme.unwrap_or_default());
-        let response = admitted.await.unwrap_or_else(|_| panicked());
+        let mut held = HeldResults::default();
+        let response = held.collect_from(admitted).await;
+        let response = response.map_or_else(|_| panicked(), |response| delivery::counted(response, held));
         traces.annotate("http.response.status_code", || {
             u64::from(response.status().as_u16())
         });

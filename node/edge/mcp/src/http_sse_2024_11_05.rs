@@ -261,7 +261,7 @@ async fn receive(
         Err(fault) => return Err(with_request_id(&state, request, fault).await),
     };
     let (parts, body) = request.into_parts();
-    let body = read_message(&state, &parts, body).await?;
+    let body = read_message(&state, &parts, body, Some(&caller.principal)).await?;
     let message = Message::parse(&body).map_err(|error| RequestFault::not_a_message(&error))?;
     let mut headers = McpHeaders::read(&parts.headers).map_err(|fault| fault.of(&message))?;
     headers.session_id = parts.uri.query().and_then(session_in);

@@ -25,6 +25,7 @@ use troupe_edge::caller::unauthenticated;
 use troupe_edge::problem::ApiError;
 use troupe_edge::rules::{RouteAccess, access_of};
 use troupe_edge::trace::{self, OnRoute};
+use troupe_protocol::access::Principal;
 use troupe_protocol::jsonrpc::{Message, ParseError};
 use troupe_protocol::mcp::Era;
 use troupe_runtime::boxed;
@@ -144,7 +145,7 @@ async fn take_steps(
 
     // Read the message.
     let (parts, body) = request.into_parts();
-    let body = read_message(state, &parts, body).await?;
+    let body = read_message(state, &parts, body, Some(&caller.principal)).await?;
     let headers = McpHeaders::read(&parts.headers).map_err(|fault| fault.of_body(&body))?;
     let context = MessageContext::new(state, endpoint, caller, headers, accepts);
     let mut context = context.map_err(|fault| fault.of_body(&body))?;
@@ -170,7 +171,7 @@ async fn take_steps(
 /// Adds the ID of the request to an error that was found before the body was read: SDKs find the waiting caller by the ID.
 pub(crate) async fn with_request_id(state: &McpState, request: Request, fault: RequestFault) -> RequestFault {
     let (parts, body) = request.into_parts();
-    match read_message(state, &parts, body).await {
+    match read_message(state, &parts, body, None).await {
         Ok(body) => fault.of_body(&body),
         Err(_) => fault.closing(),
     }
@@ -193,6 +194,7 @@ pub(crate) async fn read_message(
     state: &McpState,
     parts: &Parts,
     body: axum::body::Body,
+    sender: Option<&Principal>,
 ) -> Result<WholeBody, RequestFault> {
     let limits = BodyLimits {
         bytes_max: state.config.mcp.body_bytes_max.count(),
@@ -201,7 +203,7 @@ pub(crate) async fn read_message(
         because: "mcp.body_bytes_max",
         budget: &state.bodies,
     };
-    read_body_of(&parts.headers, body, &limits)
+    read_body_of(&parts.headers, body, sender, &limits)
         .await
         .map_err(|error: ApiError| RequestFault::of_problem(error.problem()))
 }

@@ -55,7 +55,7 @@ pub async fn transcribe(
         because: "compress the audio or send it in parts",
         budget: &state.bodies,
     };
-    let body = read_body_of(&parts.headers, body, &limits).await?;
+    let body = read_body_of(&parts.headers, body, Some(&caller.principal), &limits).await?;
     let form = TranscriptionForm::read(body.shared(), boundary).await?;
     let Some(model) = models::transcription(&state, &form.model) else {
         let model = &form.model;

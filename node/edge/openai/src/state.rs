@@ -7,12 +7,13 @@ use tokio::sync::Semaphore;
 use troupe_calls::Gateway;
 use troupe_conversation::ConversationsHandle;
 use troupe_documents::DocumentsHandle;
-use troupe_edge::{EdgeState, body::BodyBudget};
+use troupe_edge::EdgeState;
 use troupe_multimodal::speech::Speech;
 use troupe_providers::meter::TokenMeter;
 use troupe_registry::VirtualServersHandle;
 use troupe_router::RouterHandle;
 use troupe_runtime::OpaqueArc;
+use troupe_runtime::fair_share::SharedBudget;
 
 /// Maximum number of concurrent embedding requests; questions wait for the same model.
 const EMBEDDINGS_AT_ONCE_MAX: usize = 2;
@@ -72,14 +73,14 @@ pub struct SharedBudgets {
     /// Limits concurrent embedding requests.
     pub(crate) embeddings: Semaphore,
     /// The audio of realtime clients. Separate from the budget of bodies, because a client may speak for a long time.
-    pub(crate) sound: BodyBudget,
+    pub(crate) sound: SharedBudget,
 }
 
 impl Default for SharedBudgets {
     fn default() -> Self {
         Self {
             embeddings: Semaphore::new(EMBEDDINGS_AT_ONCE_MAX),
-            sound: BodyBudget::new(SOUND_BYTES_MAX),
+            sound: SharedBudget::new(SOUND_BYTES_MAX),
         }
     }
 }

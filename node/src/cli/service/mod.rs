@@ -22,7 +22,7 @@ use tokio::time::Instant;
 pub use self::systemd::SERVICE;
 use self::{
     systemd::Systemd,
-    unit::{ACCOUNT, SYSTEM_DATA, Scope, Unit},
+    unit::{ACCOUNT, Scope, Unit},
 };
 use troupe_client::client::{NODE_FILE, NodeFile};
 use troupe_client::error::CliError;
@@ -31,7 +31,7 @@ use troupe_client::text_file::{FileAccess, TextFile};
 use troupe_client::{Target, program};
 use troupe_config as config;
 use troupe_config::{Config, Flags};
-use troupe_machine::data_dir_default;
+use troupe_machine::{SERVICE_DATA, data_dir_default};
 
 const SYSTEM_CONFIG: &str = "/etc/troupe/cluster.toml";
 /// The content of a new settings file.
@@ -169,7 +169,7 @@ fn unit_for(target: &Target, args: &InstallArgs) -> Result<Unit, CliError> {
     };
     let data = match &target.data {
         Some(data) => data.clone(),
-        None if scope == Scope::System && config.node.data.is_empty() => PathBuf::from(SYSTEM_DATA),
+        None if scope == Scope::System && config.node.data.is_empty() => PathBuf::from(SERVICE_DATA),
         None => config.data_dir().map_err(CliError::usage)?,
     };
     let stop_ms = config.cluster.drain_timeout_ms.get() + config.node.shutdown_timeout_ms.get();

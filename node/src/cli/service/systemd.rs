@@ -10,7 +10,8 @@ use std::{
 
 use troupe_client::error::CliError;
 
-use super::unit::{SYSTEM_DATA, Scope};
+use super::unit::Scope;
+use troupe_machine::SERVICE_DATA;
 
 pub const SERVICE: &str = "troupe.service";
 
@@ -85,9 +86,9 @@ impl Systemd {
 
 /// Creates the system account and the data folder, unless they exist.
 pub fn create_account(name: &str, data: &Path) -> Result<(), CliError> {
-    let account = format!("u {name} - \"Troupe\" {SYSTEM_DATA}");
+    let account = format!("u {name} - \"Troupe\" {SERVICE_DATA}");
     run(&["systemd-sysusers", "--inline", &account])?;
-    if data != Path::new(SYSTEM_DATA) {
+    if data != Path::new(SERVICE_DATA) {
         let data = data.to_string_lossy();
         run(&["install", "--directory", "--mode=0700", "--owner", name, &*data])?;
     }

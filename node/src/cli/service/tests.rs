@@ -6,7 +6,7 @@ use super::*;
 fn unit(scope: Scope) -> Unit {
     let (config, data) = match scope {
         Scope::User => ("/home/ada/my settings/cluster.toml", "/home/ada/100%"),
-        Scope::System => (SYSTEM_CONFIG, SYSTEM_DATA),
+        Scope::System => (SYSTEM_CONFIG, SERVICE_DATA),
     };
     Unit {
         scope,

@@ -5,10 +5,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use troupe_machine::SERVICE_DATA;
+
 /// Account of the system service.
 pub const ACCOUNT: &str = "troupe";
-/// Data folder of the system service.
-pub const SYSTEM_DATA: &str = "/var/lib/troupe";
 
 /// The owner of the service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -84,9 +84,8 @@ impl fmt::Display for Unit {
             "\
 [Unit]
 Description=Troupe, gateway to MCP servers
-{network}# Give up after ten failures in five minutes.
-StartLimitIntervalSec=300
-StartLimitBurst=10
+{network}# Keep trying: an address or a disk may come late.
+StartLimitIntervalSec=0
 
 [Service]
 Type=exec
@@ -119,7 +118,7 @@ impl Unit {
     /// `HOME` stays the data folder: the node gives commands a home in it, when all nodes of its cluster can.
     fn account(&self) -> String {
         let data = self.data.to_string_lossy();
-        let state = if data == SYSTEM_DATA {
+        let state = if data == SERVICE_DATA {
             format!("StateDirectory={ACCOUNT}\nStateDirectoryMode=0700\n")
         } else {
             String::new()

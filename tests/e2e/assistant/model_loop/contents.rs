@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use troupe_tests::cluster::SETTLED_WITHIN;
+use troupe_tests::files::files_containing;
 use troupe_tests::{Api, Cluster, Node, eventually};
 
 use super::script::{Script, Step, calls, follow_up, rows, texts};
@@ -216,6 +217,9 @@ async fn a_turn_that_only_reads_has_one_entry_for_its_question_and_one_for_the_r
         let before = applied().await;
         let answer = node.ask("list the samples").await;
         fewest = fewest.min(applied().await - before);
+
+        // Each result is one file, which the transcript shares.
+        assert_eq!(files_containing(&node.data().join("blobs"), "sample").len(), 2);
 
         script.restart([Step::Says("Yes.")]);
         follow_up(&node, &answer, "Is that all?").await;

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use axum::Json;
 use axum::extract::{DefaultBodyLimit, State};
@@ -46,6 +47,7 @@ struct Shared {
     tool_calls: Mutex<Vec<(String, Value)>>,
     /// What the next calls return.
     results: Mutex<VecDeque<String>>,
+    reply_time: Mutex<Duration>,
     context_tokens: u32,
     further_tools: usize,
 }
@@ -122,6 +124,10 @@ impl Script {
 
     pub fn then(&self, steps: impl IntoIterator<Item = Step>) {
         self.shared.steps.lock().unwrap().extend(steps);
+    }
+
+    pub fn take_for_each_reply(&self, time: Duration) {
+        *self.shared.reply_time.lock().unwrap() = time;
     }
 
     pub fn next_results(&self, texts: impl IntoIterator<Item = String>) {
@@ -239,6 +245,8 @@ async fn complete(State(shared): State<Arc<Shared>>, Json(request): Json<Value>)
         return reply(Step::Says(SUMMARY), &request);
     }
     let step = shared.steps.lock().unwrap().pop_front();
+    let reply_time = *shared.reply_time.lock().unwrap();
+    tokio::time::sleep(reply_time).await;
     match step.unwrap_or(Step::Refuses(400, "the script has ended")) {
         Step::Hangs => std::future::pending().await,
         Step::ReadsOn => {

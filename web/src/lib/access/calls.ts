@@ -12,7 +12,7 @@ export const OUTCOMES: Record<CallRecordOutcome, string> = {
   tool_error: "Tool error",
   refused: "Refused",
   cancelled: "Cancelled",
-  lost: "No response",
+  lost: "Lost",
 };
 
 export const WITHOUT_RESULT = Object.keys(OUTCOMES).filter((outcome) => outcome !== "answered");

@@ -11,6 +11,11 @@ export function filter() {
   return { server: param("server"), tool: param("tool"), client: param("client"), node: param("node"), outcome: param("outcome"), until: param("until"), period_s };
 }
 
+/** The conditions of a request: the outcome "failed" stands for two. */
+export function withFailed<T extends { outcome?: string }>(query: T) {
+  return query.outcome === "failed" ? { ...query, outcome: undefined, failed: "true" } : query;
+}
+
 /** A tab with the current filter. */
 export function tabHref(tab: string, changes: Query = {}): string {
   const { period_s: _, ...conditions } = filter();
@@ -36,8 +41,8 @@ export function nodeHref(name: string): string {
   return name ? `#/console/nodes/${name}` : "#/console/nodes";
 }
 
-/** The page of an actor, by its number or path. */
-export function actorHref(actor: string | number, node: string | null | undefined): string {
+/** The page of an actor, by its path: after a node's restart, its number is another actor's. */
+export function actorHref(actor: string, node: string | null | undefined): string {
   return `#/console/actors/${encodeURIComponent(actor)}${node ? `@${node}` : ""}`;
 }
 

@@ -45,6 +45,12 @@ class Cluster extends Resource<Overview> {
     return this.nodes.find(({ id }) => id === node)?.name ?? node ?? "";
   }
 
+  /** The name of a node in a record of the past, which may have left since. */
+  formerNameOf(node: string | null | undefined): string {
+    const name = this.nameOf(node);
+    return this.data && name === node ? `a removed node (…${name.slice(-6)})` : name;
+  }
+
   /** The state of a server that was read earlier. No event tells that its calls fail, but the overview does. */
   stateOf(server: ServerSummary): string {
     return statusOf({ ...server, is_failing: (this.servers.get(server.name) ?? server).is_failing });

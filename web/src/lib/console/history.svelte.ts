@@ -2,12 +2,12 @@
 import { get, type Query } from "$lib/api";
 import { polled } from "$lib/polled.svelte";
 import type { CallHistory, ClusterEventPage } from "$lib/types";
-import { filter, PERIODS_S } from "./addresses";
+import { filter, PERIODS_S, withFailed } from "./addresses";
 import { cluster } from "./cluster.svelte";
 
 export function watchHistory(conditions: () => Query = () => ({})) {
   const everyMs = () => (filter().period_s > PERIODS_S["1h"] ? 30_000 : 3_000);
-  return polled(everyMs, (signal) => get<CallHistory>("/call-history", { ...filter(), ...conditions() }, { signal }));
+  return polled(everyMs, (signal) => get<CallHistory>("/call-history", { ...withFailed(filter()), ...conditions() }, { signal }));
 }
 
 export function since(): string {

@@ -94,7 +94,7 @@
   {:else if !audit.data}
     <Loading />
   {:else if audit.data.items.length === 0}
-    <Empty title={isFiltered ? "No matching entries" : "No entries yet"} icon={ScrollText} />
+    <Empty title={audit.data.next_cursor ? "No match among the latest entries" : isFiltered ? "No matching entries" : "No entries yet"} icon={ScrollText} />
   {:else}
     <Table label="Audit log">
       <thead><tr><th scope="col">Time</th><th scope="col">User</th><th scope="col">Action</th><th scope="col">Target</th><th scope="col">Affected user</th><th scope="col">Outcome</th><th scope="col">Details</th></tr></thead>
@@ -116,6 +116,6 @@
         {/each}
       </tbody>
     </Table>
-    {#if audit.data.next_cursor}<div class="border-line border-t p-3 text-center"><button type="button" class="btn btn-small" disabled={loadingMore} onclick={more}>{loadingMore ? "Loading …" : "Show older entries"}</button></div>{/if}
   {/if}
+  {#if audit.data?.next_cursor}<div class="border-line border-t p-3 text-center"><button type="button" class="btn btn-small" disabled={loadingMore} onclick={more}>{loadingMore ? "Loading …" : "Show older entries"}</button></div>{/if}
 </section>

@@ -28,7 +28,7 @@
           <div class="text-muted text-xs"><FieldChanges changes={event.changes} />{event.detail ?? ""}</div>
         </li>
       {:else}
-        <li class="text-muted py-2">The audit log has no entries about this.</li>
+        <li class="text-muted py-2">{next_cursor ? "None of the latest entries of the audit log is about this." : "The audit log has no entries about this."}</li>
       {/each}
     </ol>
     <a class="link mt-2 inline-block text-sm" href={withQuery("#/access/audit", { object })}>{next_cursor ? "Older entries in the audit log" : "Open in the audit log"}</a>

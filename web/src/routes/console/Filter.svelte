@@ -15,7 +15,7 @@
   const isCustom = $derived(param("until") !== "" || !(param("period") === "" || param("period") in { ...PERIODS_S, ...morePeriods }));
   const choices: Partial<Record<Condition, string[][]>> = $derived({
     server: (cluster.data?.servers ?? []).map(({ name }) => [name, name]),
-    outcome: Object.entries(OUTCOMES),
+    outcome: [...Object.entries(OUTCOMES), ["failed", "Failed: tool error or lost"]],
     ...(cluster.several && { node: cluster.nodes.map(({ id, name }) => [id, name]) }),
   });
 </script>

@@ -428,12 +428,43 @@ fn values(name: &str, claim: Option<&Value>) -> Vec<Option<String>> {
         Value::Number(number) => Some(number.to_string()),
         _ => None,
     };
+    // Zitadel's roles are the keys of an object, each with the organisations that have granted it.
+    let names = |value: &Value| match value {
+        Value::Object(roles) if name.starts_with("urn:zitadel:") && name.ends_with(":roles") => {
+            roles.keys().cloned().map(Some).collect()
+        }
+        value => vec![text(value)],
+    };
     match claim {
         None | Some(Value::Null) => Vec::new(),
         Some(Value::String(scopes)) if SCOPE_CLAIMS.contains(&name) => {
             scopes.split(' ').map(|scope| Some(scope.to_owned())).collect()
         }
-        Some(Value::Array(list)) => list.iter().map(text).collect(),
-        Some(one) => vec![text(one)],
+        Some(Value::Array(list)) => list.iter().flat_map(names).collect(),
+        Some(one) => names(one),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_keys_of_zitadels_roles_are_names_and_other_keys_are_not() {
+        let roles =
+            json!({ "editor": { "201982826478953724": "example.org" }, "viewer": { "1": "example.org" } });
+        let names = ["editor", "viewer"].map(|name| Some(name.to_owned()));
+        assert_eq!(values("urn:zitadel:iam:org:project:roles", Some(&roles)), names);
+        assert_eq!(
+            values("urn:zitadel:iam:org:project:7:roles", Some(&json!([roles]))),
+            names
+        );
+        // Keycloak has an object for each client.
+        assert_eq!(
+            values("resource_access", Some(&json!({ "admin": { "roles": [] } }))),
+            [None]
+        );
     }
 }

@@ -95,10 +95,12 @@ impl ProviderKind {
         matches!(self, Self::Standard | Self::Google { .. })
     }
 
-    /// The claims that stand in for this one as the name of an account. Entra's tokens of version 1 have no `preferred_username`.
+    /// The claims that stand in for this one as the name of an account. Entra's tokens of version 1 have no `preferred_username`,
+    /// and the introspection of Zitadel and Salesforce calls it `username` (RFC 7662, section 2.2).
     pub(super) fn other_names_of(&self, name_claim: &str) -> &'static [&'static str] {
         match (self, name_claim) {
             (Self::Entra { .. }, "preferred_username") => &["upn", "unique_name"],
+            (Self::Standard, "preferred_username") => &["username"],
             _ => &[],
         }
     }

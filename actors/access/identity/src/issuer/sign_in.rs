@@ -21,6 +21,7 @@ use serde_json::Value;
 use sha2::{Digest, Sha256};
 use subtle::ConstantTimeEq;
 use troupe_outbound::http_client::{self, NotFetched};
+use troupe_outbound::token_response::in_standard_form;
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::innermost;
 use url::Url;
@@ -373,7 +374,7 @@ async fn send(request: HttpRequest) -> Result<HttpResponse, NotFetched> {
     let mut answer = HttpResponse::new(Vec::new());
     *answer.status_mut() = response.status();
     *answer.headers_mut() = response.headers().clone();
-    *answer.body_mut() = http_client::body_of(response, ANSWER_BYTES_MAX).await?;
+    *answer.body_mut() = in_standard_form(http_client::body_of(response, ANSWER_BYTES_MAX).await?);
     // GitHub reports errors with the status of a success.
     let body: Option<Value> = serde_json::from_slice(answer.body()).ok();
     if body.is_some_and(|body| body.get("error").is_some()) && answer.status().is_success() {

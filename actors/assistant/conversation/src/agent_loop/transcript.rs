@@ -2,6 +2,8 @@
 //!
 //! It is stored in pages: each has what was added with one reply. A page that restarts has everything, so that reading stops there.
 
+mod shared_texts;
+
 use futures::TryStreamExt;
 use serde::{Deserialize, Serialize};
 use troupe_protocol::id::{ConversationId, TurnId};
@@ -11,6 +13,7 @@ use super::reading::ModelInput;
 use super::toolset::call_target;
 use crate::storage::ContentUnavailable;
 use crate::storage::contents::ContentStore;
+use shared_texts::SharedText;
 use troupe_providers::{ChatMessage, FunctionCall, NativeReply};
 use troupe_tools::Arguments;
 
@@ -71,6 +74,8 @@ pub struct TranscriptPage {
     /// Absent if they are as before.
     tools: Option<Vec<String>>,
     position: Option<TranscriptPosition>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    shared: Vec<SharedText>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -133,6 +138,7 @@ impl Transcript {
                 break;
             }
         }
+        shared_texts::restore(&mut pages, contents, id).await?;
         let mut transcript = Self::default();
         for page in pages.into_iter().rev() {
             transcript.entries.extend(page.entries);
@@ -164,6 +170,7 @@ impl Transcript {
             entries: self.entries.split_off(entries),
             tools: (self.tools != tools).then_some(self.tools),
             position: self.position,
+            shared: Vec::new(),
         }
     }
 

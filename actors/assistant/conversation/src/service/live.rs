@@ -3,9 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::eviction::AwakeActors;
 use troupe_protocol::conversation::ConversationEvent;
 use troupe_protocol::error::Code;
 use troupe_protocol::id::ConversationId;
+use troupe_runtime::fair_share::Holder;
 use troupe_runtime::{
     AskError, ChildSpec, Deadline, Mailbox, Message, Reply, RestartPolicy, SendError, StartChildError,
 };
@@ -173,22 +175,27 @@ impl LocalActors<'_> {
                 detail,
             });
         }
+        let active_max = self.conversations.shared.services.settings.active_max;
+        // Interrupted turns continue in any case, since they were accepted before.
+        let admit = |awake: &AwakeActors, owner| {
+            let is_admitted = need == StartReason::Resume || awake.admits_work(owner, active_max);
+            is_admitted.then_some(()).ok_or(ConversationError::TooManyAtWork)
+        };
         if let Some(actor) = awake.get(id) {
+            if actor.activity.is_idle() {
+                admit(&awake, actor.owner)?;
+            }
             return Ok((actor.mailbox.clone(), actor.activity.request()));
         }
-        if awake.len() >= self.conversations.shared.services.settings.active_max {
-            match awake.take_longest_idle() {
-                Some(actor) => put_to_sleep(&actor),
-                // Interrupted turns continue in any case, since they were accepted before.
-                None if need == StartReason::Resume => {}
-                None => return Err(ConversationError::TooManyAtWork),
-            }
+        let record = self.conversations.shared.record(id);
+        let owner = Holder::named(record.as_ref().map(|record| &record.owner));
+        admit(&awake, owner)?;
+        if awake.len() >= active_max
+            && let Some(actor) = awake.take_longest_idle()
+        {
+            put_to_sleep(&actor);
         }
-        let kind = self
-            .conversations
-            .shared
-            .record(id)
-            .map_or(ConversationKind::Saved, |record| record.kind());
+        let kind = record.map_or(ConversationKind::Saved, |record| record.kind());
         let activity = ActorActivity::new(idle_time(kind), tokio::time::Instant::now());
         let in_flight = activity.request();
         let path = self.conversations.shared.supervisor.path().child(id);
@@ -203,6 +210,7 @@ impl LocalActors<'_> {
         let started = AwakeActor {
             mailbox: mailbox.clone(),
             activity,
+            owner,
         };
         awake.insert(id, started);
         self.conversations.shared.count_awake(&awake);

@@ -148,7 +148,12 @@ fn respond(log: &mut StepLog, task: ResponderTask, ctx: &Context<ConversationAct
         let (page, model) = model.map(ModelTurn::into_parts).unzip();
         let key = |name| ContentStore::key(id, turn_id, name);
         let kept = match (page.flatten(), memo) {
-            (Some(page), _) => stored(contents, key(ContentName::Page(steps)), &page).await,
+            (Some(mut page), _) => {
+                if let Some(turn) = turns.last() {
+                    page.share_texts(contents, id, turn);
+                }
+                stored(contents, key(ContentName::Page(steps)), &page).await
+            }
             (_, Some(memo)) => stored(contents, key(ContentName::Memo), &memo).await,
             (None, None) => None,
         };

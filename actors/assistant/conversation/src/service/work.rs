@@ -19,6 +19,7 @@ use crate::ConversationMessage;
 use crate::agent_loop::ResultId;
 use crate::agent_loop::result_writer::ResultWriter;
 use crate::state::ScreenRequest;
+use troupe_runtime::result_memory::holding;
 use troupe_runtime::{Context, Deadline};
 use troupe_tool_calls::{CallExtras, long};
 use troupe_tools::builtin::general::{WAIT_SECONDS_MAX, is_script, is_wait};
@@ -133,7 +134,7 @@ pub(crate) fn call(log: &mut StepLog, number: u32, start: CallStart, ctx: &Conte
             ..CallExtras::default()
         },
     };
-    let work = guarded(turn_id, work.run(script, result_writer));
+    let work = guarded(turn_id, holding(Box::pin(work.run(script, result_writer))));
     current.work.push(ctx.spawn_to_self("call tool", work));
 }
 

@@ -200,16 +200,23 @@ impl ContentStore {
     where
         T: DeserializeOwned + Send + 'static,
     {
-        let reference = match self.unstored(&key) {
-            Some(ContentRecord::Blob(reference)) => Some(reference.clone()),
-            _ => self.blobs.reference(&key)?,
-        };
-        if let Some(reference) = reference {
+        if let Some(reference) = self.reference(&key)? {
             return self.blobs.read(&reference).await.map(Some);
         }
         let contents = self.clone();
         let read = blocking(move || contents.get(&key)).await;
         read.map_err(|_| ContentUnavailable)
+    }
+
+    fn reference(&self, key: &str) -> Result<Option<BlobReference>, ContentUnavailable> {
+        match self.unstored(key) {
+            Some(ContentRecord::Blob(reference)) => Ok(Some(reference.clone())),
+            _ => self.blobs.reference(key),
+        }
+    }
+
+    pub fn is_in_blob(&self, key: &str) -> bool {
+        matches!(self.reference(key), Ok(Some(_)))
     }
 
     /// As [`load`](Self::load), in the order of the keys, and reading ahead.

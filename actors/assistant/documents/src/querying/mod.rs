@@ -338,7 +338,13 @@ impl DocumentTables<'_> {
         let database = match self.documents.shared.databases.get(&text) {
             Some(database) => database,
             None => {
-                let bytes = self.documents.shared.tools.files.get(&text, deadline).await?;
+                let bytes = self
+                    .documents
+                    .shared
+                    .tools
+                    .files
+                    .get_derived(&text, deadline)
+                    .await?;
                 let shared = Arc::clone(&self.documents.shared);
                 let load = move || {
                     let database = Arc::new(Database::of(&String::from_utf8_lossy(&bytes))?);

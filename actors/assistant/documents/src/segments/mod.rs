@@ -12,6 +12,7 @@ mod scan;
 use std::collections::HashSet;
 use std::sync::Arc;
 
+use crate::files::compression::decompress;
 use futures::stream::{self, StreamExt, TryStreamExt};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -195,7 +196,7 @@ impl SegmentStore {
         let unavailable = || SegmentUnavailable(id.clone());
         let bytes = self.files.blobs.replicas().read_once(id).await;
         let bytes = bytes.map_err(|_| unavailable())?;
-        let read = blocking(move || IndexSegment::from_bytes(&bytes)).await;
+        let read = blocking(move || IndexSegment::from_bytes(&decompress(bytes).ok()?)).await;
         read.ok().flatten().ok_or_else(|| {
             tracing::error!(%id, "cannot read the search index of a document");
             unavailable()

@@ -79,7 +79,7 @@ impl ProcessingJob<'_> {
         let bytes = self
             .tools
             .files
-            .get(&derived.segment, Deadline::within(FETCH_TIMEOUT))
+            .get_derived(&derived.segment, Deadline::within(FETCH_TIMEOUT))
             .await;
         IndexSegment::from_bytes(&bytes.ok()?)
     }

@@ -1,5 +1,6 @@
 //! The actor that keeps the index following the servers.
 
+mod pacing;
 mod recall;
 mod waiters;
 
@@ -22,6 +23,7 @@ use crate::embedding::{EmbeddedTexts, EmbeddingTask};
 use crate::messages::{RouterContext, RouterMessage};
 use crate::sources::ToolChange;
 use crate::state::{RouterEffect, RouterState, StoredToolsRequest};
+use pacing::ReadPacing;
 use waiters::IndexWaiters;
 
 /// How long reading one server's tools may take, its start included.
@@ -61,6 +63,7 @@ pub(crate) struct RouterActor {
     reads: Arc<Semaphore>,
     /// The pauses after failed reads. Dropping a sender ends the pause.
     read_pauses: BTreeMap<ServerName, oneshot::Sender<()>>,
+    read_pacing: ReadPacing,
     waiters: IndexWaiters,
     /// The changes of stored tools.
     feed: Option<TreeFeed>,
@@ -90,6 +93,7 @@ impl RouterActor {
             embed_again: false,
             reads: Arc::new(Semaphore::new(READS_AT_ONCE_MAX)),
             read_pauses: BTreeMap::new(),
+            read_pacing: ReadPacing::default(),
             waiters: IndexWaiters::default(),
             feed: None,
             is_recalling: false,
@@ -168,7 +172,12 @@ impl RouterActor {
                     let reads = Arc::clone(&self.reads);
                     let (pause, pause_ended) = oneshot::channel();
                     self.read_pauses.insert(server.clone(), pause);
+                    let now = tokio::time::Instant::now();
+                    let delay = (failures == 0).then(|| self.read_pacing.delay(&server, now));
                     work(ctx, "read tools", async move {
+                        if let Some(delay) = delay.filter(|delay| !delay.is_zero()) {
+                            tokio::time::sleep(delay).await;
+                        }
                         if let Some(retries) = failures.checked_sub(1) {
                             let _ = tokio::time::timeout(
                                 READ_BACKOFF.pause(retries, fastrand::f64()),

@@ -38,8 +38,6 @@ pub enum SupervisorMessage {
     StopChild(ActorPath, Reply<bool>),
     /// The back-off before a restart has elapsed.
     RestartDue(Vec<ActorPath>),
-    /// Restart a child that an operator has drained.
-    StartAgain(ActorPath),
 }
 
 impl Message for SupervisorMessage {
@@ -48,7 +46,6 @@ impl Message for SupervisorMessage {
             Self::StartChild(..) => "StartChild",
             Self::StopChild(..) => "StopChild",
             Self::RestartDue(_) => "RestartDue",
-            Self::StartAgain(_) => "StartAgain",
         }
     }
 }
@@ -158,7 +155,6 @@ impl Actor for Supervisor {
             SupervisorMessage::StartChild(child, reply) => reply.send(self.start_child(*child, ctx).await),
             SupervisorMessage::StopChild(path, reply) => reply.send(self.stop_and_forget(&path).await),
             SupervisorMessage::RestartDue(paths) => self.start_again(&paths, ctx).await,
-            SupervisorMessage::StartAgain(path) => self.start_again(&[path], ctx).await,
         }
         Ok(())
     }
@@ -229,7 +225,7 @@ impl Supervisor {
     }
 
     async fn start(&mut self, child: &ChildSpec, ctx: &Context<Self>) -> Result<(), ActorError> {
-        let SpawnedActor { life, ended } = child.spawn(Some(ctx.life.clone()), Some(ctx.mailbox())).await?;
+        let SpawnedActor { life, ended } = child.spawn(Some(ctx.life.clone())).await?;
         self.running
             .insert(child.path().clone(), RunningChild { life, ended });
         Ok(())
@@ -319,7 +315,6 @@ impl Supervisor {
             .state
             .child_ended(path, &reason, Instant::now(), fastrand::f64())
         {
-            RestartDecision::Leave => child.close(),
             RestartDecision::Forget => self.forget(&child),
             RestartDecision::GiveUp(reason) => ctx.stop_with(reason),
             RestartDecision::Restart { children, after } => self.restart(&children, after, ctx).await,

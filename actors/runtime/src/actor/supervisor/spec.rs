@@ -98,11 +98,7 @@ impl ChildSpec {
     pub(super) async fn spawn(
         &self,
         supervisor: Option<ractor::ActorCell>,
-        mailbox: Option<&Mailbox<SupervisorMessage>>,
     ) -> Result<SpawnedActor, ActorError> {
-        if let Some(mailbox) = mailbox {
-            self.record().supervisor.get_or_init(|| mailbox.clone());
-        }
         self.system.directory().revive(&self.port);
         if !self.record().exits().is_empty() {
             self.record().metrics.restarts.fetch_add(1, Ordering::Relaxed);
@@ -219,6 +215,6 @@ impl SupervisorSpec {
 
     pub(crate) async fn spawn_as_root(self) -> Result<JoinHandle<()>, ActorError> {
         let root = ChildSpec::supervisor(self);
-        Ok(root.spawn(None, None).await?.ended)
+        Ok(root.spawn(None).await?.ended)
     }
 }

@@ -95,8 +95,6 @@ pub enum RestartDecision {
     },
     /// The child needs no restart: remove it.
     Forget,
-    /// An operator drained the child: leave it stopped, but keep its spec.
-    Leave,
     /// The restart intensity is exceeded: stop all children, and exit with this reason.
     GiveUp(ExitReason),
 }
@@ -143,12 +141,9 @@ impl SupervisorState {
         dice: f64,
     ) -> RestartDecision {
         let Some(index) = self.children.iter().position(|child| child.path == *path) else {
-            return RestartDecision::Leave;
+            return RestartDecision::Forget;
         };
-        let requested = *reason == ExitReason::RestartRequested;
-        if *reason == ExitReason::Drained {
-            return RestartDecision::Leave;
-        }
+        let requested = matches!(reason, ExitReason::RestartRequested | ExitReason::Drained);
         let restart = match self.children[index].restart {
             RestartPolicy::Permanent => true,
             RestartPolicy::Transient => !reason.is_clean(),
@@ -303,11 +298,8 @@ mod tests {
         let a = ActorPath::new("a");
         for _ in 0..100 {
             restarted(state.child_ended(&a, &ExitReason::RestartRequested, Instant::now(), 0.5));
+            restarted(state.child_ended(&a, &ExitReason::Drained, Instant::now(), 0.5));
         }
-        assert_eq!(
-            state.child_ended(&a, &ExitReason::Drained, Instant::now(), 0.5),
-            RestartDecision::Leave
-        );
     }
 
     #[tokio::test(start_paused = true)]

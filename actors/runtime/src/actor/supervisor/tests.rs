@@ -258,7 +258,7 @@ async fn busy_and_stopped_actors_are_observable() {
         system,
         counter,
         gate,
-        ..
+        root,
     } = bench(10).await;
     let directory = system.directory();
     let id = directory.find(counter.path()).unwrap();
@@ -289,10 +289,8 @@ async fn busy_and_stopped_actors_are_observable() {
     assert_eq!(busy.report.current.unwrap().message, "WaitForGate");
     gate.add_permits(1);
 
-    directory.command(id, ActorCommand::Drain).unwrap();
-    eventually(PATIENCE, || status_of(&system, &counter) == ActorStatus::Stopped)
-        .await
-        .unwrap();
+    root.shutdown().await;
+    assert_eq!(status_of(&system, &counter), ActorStatus::Stopped);
     let dead = directory.detail(id, soon()).await.unwrap();
     assert_eq!(
         dead.snapshot,
@@ -322,17 +320,24 @@ async fn suspended_messages_wait_and_drained_ones_are_finished() {
     );
     assert_eq!(status_of(&system, &counter), ActorStatus::Suspended);
     directory.command(id, ActorCommand::Drain).unwrap();
+    assert!(matches!(
+        counter.tell(Count::Add(1)),
+        Err(SendError::Stopped { .. })
+    ));
     directory.command(id, ActorCommand::Resume).unwrap();
-    eventually(PATIENCE, || status_of(&system, &counter) == ActorStatus::Stopped)
-        .await
-        .unwrap();
+    eventually(PATIENCE, || {
+        directory.report(id).unwrap().last_exit == Some(ExitReason::Drained)
+    })
+    .await
+    .unwrap();
     // The expired request was not delivered to the actor.
-    assert_eq!(
-        system.dead_letters().read().items[0].reason,
-        DeadLetterReason::Expired
+    let letters = system.dead_letters().read().items;
+    assert!(
+        letters
+            .iter()
+            .any(|letter| letter.reason == DeadLetterReason::Expired)
     );
 
-    directory.command(id, ActorCommand::Restart).unwrap();
     eventually(PATIENCE, || status_of(&system, &counter) == ActorStatus::Idle)
         .await
         .unwrap();

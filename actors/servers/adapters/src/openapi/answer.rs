@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use troupe_outbound::content_coding;
 use troupe_outbound::http_error::result_with_status;
 use troupe_protocol::{media_type::essence, text::decode_body};
+use troupe_runtime::result_memory::ResultMeter;
 
 use super::tool::is_text;
 
@@ -38,7 +39,12 @@ const HIDDEN_HEADERS: [&str; 5] = [
 
 /// Reads the response, with the usual and the `declared` headers. Refusals and responses that are too large are results too, with
 /// `isError`.
-pub(super) async fn result_of(response: Response, bytes_max: usize, declared: &[String]) -> Value {
+pub(super) async fn result_of(
+    response: Response,
+    bytes_max: usize,
+    meter: ResultMeter<'_>,
+    declared: &[String],
+) -> Value {
     let is_shown = |name: &str| {
         (USUAL_HEADERS.contains(&name) || declared.iter().any(|declared| declared == name))
             && !HIDDEN_HEADERS.contains(&name)
@@ -50,7 +56,7 @@ pub(super) async fn result_of(response: Response, bytes_max: usize, declared: &[
     let lines: Vec<String> = shown
         .map(|(name, value)| format!("{name}: {}", String::from_utf8_lossy(value.as_bytes())))
         .collect();
-    let mut result = result_of_body(response, bytes_max, &lines).await;
+    let mut result = result_of_body(response, bytes_max, meter, &lines).await;
     if let Some(content) = result["content"].as_array_mut()
         && !lines.is_empty()
     {
@@ -65,7 +71,12 @@ fn failed_with_status(status: StatusCode, ending: &str) -> Value {
     result_with_status(result, Some(status.as_u16()).filter(|status| *status >= 400))
 }
 
-async fn result_of_body(response: Response, bytes_max: usize, headers: &[String]) -> Value {
+async fn result_of_body(
+    response: Response,
+    bytes_max: usize,
+    meter: ResultMeter<'_>,
+    headers: &[String],
+) -> Value {
     let status = response.status();
     let header = |name| {
         let value = response.headers().get(name)?;
@@ -78,7 +89,7 @@ async fn result_of_body(response: Response, bytes_max: usize, headers: &[String]
         None
     };
     let mut address = response.url().clone();
-    let body = match whole(response, bytes_max).await {
+    let body = match whole(response, bytes_max, meter).await {
         Ok(body) => body,
         Err(why) => return failed_with_status(status, &format!(", but {why}")),
     };
@@ -140,7 +151,7 @@ pub(crate) fn text_block(text: &str) -> Value {
     json!({ "type": "text", "text": text })
 }
 
-async fn whole(response: Response, bytes_max: usize) -> Result<Vec<u8>, String> {
+async fn whole(response: Response, bytes_max: usize, mut meter: ResultMeter<'_>) -> Result<Vec<u8>, String> {
     let too_large = || {
         format!(
             "the response exceeds {bytes_max} bytes. Request less data, or raise upstream.message_bytes_max \
@@ -152,12 +163,18 @@ async fn whole(response: Response, bytes_max: usize) -> Result<Vec<u8>, String> 
     if announced.is_some_and(|bytes| bytes > bytes_max as u64) {
         return Err(too_large());
     }
+    let expected_max = announced.map_or(bytes_max, |bytes| bytes as usize);
     let mut body = Vec::new();
     loop {
+        let room = meter.grow_to(body.len(), expected_max).await;
+        room.map_err(|dropped| dropped.to_string())?;
         match response.chunk().await {
             Ok(Some(chunk)) if body.len() + chunk.len() > bytes_max => return Err(too_large()),
             Ok(Some(chunk)) => body.extend_from_slice(&chunk),
-            Ok(None) => return Ok(body),
+            Ok(None) => {
+                meter.finish(body.len());
+                return Ok(body);
+            }
             Err(_) => return Err("the connection closed before the response was complete".to_owned()),
         }
     }

@@ -5,16 +5,18 @@ use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderValue};
-use reqwest::{Client, StatusCode};
+use reqwest::{StatusCode, Version};
 use secrecy::SecretString;
 use serde_json::{Value, json};
-use troupe_outbound::http_client::{self, describe};
+use troupe_outbound::http_client::{self, ClientRoute, describe};
+use troupe_outbound::keep_alive::ServerClient;
 use troupe_outbound::{BuiltinError, BuiltinServer, LocalCall, caller_name};
 use troupe_protocol::access::Principal;
 use troupe_protocol::jsonrpc::MESSAGE_BYTES_MAX;
 use troupe_protocol::mcp::{Era, ProtocolVersion, ToolDescriptor};
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
 use troupe_runtime::Deadline;
+use troupe_runtime::result_memory::ResultMeter;
 use url::Url;
 
 use super::answer::{failed, result_of};
@@ -75,13 +77,14 @@ pub struct OpenApiServer {
 #[derive(Clone)]
 struct ApiTarget {
     base_url: Url,
-    client: Client,
+    client: Arc<ServerClient>,
 }
 
 impl ApiTarget {
     fn new(base_url: Url, access: &OpenApiAccess) -> Result<Self, DocumentError> {
-        let client = http_client::for_server(&base_url, access.ca_certificate.as_deref())
-            .map_err(DocumentError::Client)?;
+        let route = ClientRoute::new(&base_url, access.ca_certificate.as_deref(), true);
+        let client = Arc::new(ServerClient::new(route));
+        client.client().map_err(DocumentError::Client)?;
         Ok(Self { base_url, client })
     }
 }
@@ -205,11 +208,15 @@ impl OpenApiServer {
             Ok(credentials) => (credentials, Vec::new()),
             Err(missing) => (Vec::new(), missing),
         };
+        let client = match target.client.client() {
+            Ok(client) => client,
+            Err(cause) => return Ok(failed(&cause)),
+        };
         let request = |token: Option<HeaderValue>| {
             let mut headers = caller_name::filled_in(self.headers.clone(), call.caller.as_ref());
             headers.extend(token.map(|token| (AUTHORIZATION, token)));
             let making = RequestInput {
-                client: &target.client,
+                client: &client,
                 base_url: &target.base_url,
                 headers: &headers,
                 operation,
@@ -240,7 +247,16 @@ impl OpenApiServer {
             }
         };
         let is_refused = matches!(response.status().as_u16(), 401 | 403);
-        let mut result = result_of(response, self.result_bytes_max, &operation.response_headers).await;
+        target.client.note(&response);
+        let holder = || call.holder();
+        let meter = ResultMeter::new(&holder, response.version() < Version::HTTP_2);
+        let mut result = result_of(
+            response,
+            self.result_bytes_max,
+            meter,
+            &operation.response_headers,
+        )
+        .await;
         if is_refused && self.bearer.is_none() && !missing.is_empty() {
             let advice = format!(
                 "the server has no credential for the security scheme `{}`. An administrator can set the \
@@ -296,9 +312,10 @@ impl BuiltinServer for OpenApiServer {
     /// Whether the service answers; any status will do.
     fn reach(&self) -> BoxFuture<'_, Result<(), String>> {
         Box::pin(async move {
-            let asked = self.target.client.head(self.target.base_url.clone()).send().await;
+            let ApiTarget { base_url, client } = &self.target;
+            let asked = client.client()?.head(base_url.clone()).send().await;
             asked
-                .map(|_| ())
+                .map(|response| client.note(&response))
                 .map_err(|error| http_client::with_remedy(describe(&error)))
         })
     }

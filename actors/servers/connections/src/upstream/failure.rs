@@ -7,6 +7,7 @@ use troupe_outbound::UpstreamError;
 use troupe_protocol::error::Code;
 use troupe_protocol::failure::{Failure, FailureCause, FailureRemedy};
 use troupe_protocol::server::ServerName;
+use troupe_runtime::result_memory::ResultDropped;
 
 use crate::upstream::retry;
 use troupe_server_log::LogRing;
@@ -23,6 +24,8 @@ pub(super) enum TransportFailure {
     Lost(Box<Failure>),
     /// A message exceeds this size limit.
     TooLarge(usize),
+    /// The server has answered, but the node has no memory for the result.
+    Dropped,
     /// A queue is full.
     Overloaded(String),
     /// The response violates the protocol.
@@ -46,6 +49,12 @@ impl From<RenewalUnavailable> for TransportFailure {
     }
 }
 
+impl From<ResultDropped> for TransportFailure {
+    fn from(_: ResultDropped) -> Self {
+        Self::Dropped
+    }
+}
+
 impl TransportFailure {
     /// Whether the server rejects the credentials, or requires some.
     pub(super) fn is_unauthorized(&self) -> bool {
@@ -60,6 +69,7 @@ impl TransportFailure {
             Self::NotSent(_)
             | Self::Lost(_)
             | Self::TooLarge(_)
+            | Self::Dropped
             | Self::Overloaded(_)
             | Self::NeedsLogin
             | Self::NeedsScopes(_) => false,
@@ -82,9 +92,11 @@ impl TransportFailure {
                 retry_after,
                 body: log.clean(&body),
             },
-            same @ (Self::TooLarge(_) | Self::Overloaded(_) | Self::NeedsLogin | Self::NeedsScopes(_)) => {
-                same
-            }
+            same @ (Self::TooLarge(_)
+            | Self::Dropped
+            | Self::Overloaded(_)
+            | Self::NeedsLogin
+            | Self::NeedsScopes(_)) => same,
         }
     }
 
@@ -109,6 +121,11 @@ impl TransportFailure {
                 reason,
             },
             Self::TooLarge(bytes_max) => UpstreamError::TooLarge { server, bytes_max },
+            Self::Dropped => UpstreamError::OutcomeUnknown {
+                server,
+                tool: method,
+                reason: self.reason(),
+            },
             Self::NeedsLogin => UpstreamError::NeedsLogin(server),
             Self::NeedsScopes(scopes) => UpstreamError::NeedsScopes { server, scopes },
             Self::Overloaded(reason) => UpstreamError::Overloaded { server, reason },
@@ -148,6 +165,7 @@ impl TransportFailure {
             Self::TooLarge(bytes_max) => described(format!(
                 "a message exceeds {bytes_max} bytes (upstream.message_bytes_max)"
             )),
+            Self::Dropped => described(ResultDropped.to_string()),
             Self::NeedsLogin => "the server requires a login".into(),
             Self::NeedsScopes(scopes) => {
                 described(format!("the server requires a login with the scopes {scopes}"))

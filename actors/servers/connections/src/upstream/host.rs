@@ -5,6 +5,7 @@ mod interim_messages;
 
 use std::collections::{HashMap, HashSet};
 use std::ops::ControlFlow;
+use std::pin::pin;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -23,6 +24,7 @@ use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{ClientCapabilities, Profile};
 use troupe_protocol::server::ServerName;
+use troupe_runtime::result_memory::holding;
 use troupe_runtime::{Deadline, OpaqueArc};
 
 use crate::upstream::connection_key::ConnectionKey;
@@ -138,7 +140,16 @@ impl EntityHost for UpstreamsHost {
                     ))
                     .await
                 }
-                question => answer(&connection_pool, &host_state, &server, question, &context).await,
+                question => {
+                    holding(pin!(answer(
+                        &connection_pool,
+                        &host_state,
+                        &server,
+                        question,
+                        &context
+                    )))
+                    .await
+                }
             };
             Ok(in_format(connection_pool.cluster.membership().format(), answered))
         })

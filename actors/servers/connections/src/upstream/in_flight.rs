@@ -10,7 +10,7 @@
 //! - `deferred`: notifications for callers without a call in flight; `held`: questions that may belong to several
 //!   callers
 //! - `timeout`: when a call times out; `options`: what a caller says about its request
-//! - `silence`: which call a silent server works on
+//! - `silence`: which call a silent server works on; `results`: the memory of results that arrive on a channel of all calls
 //! - `questions`: requests of a server during a call; `roots`: the roots of a client with its own connection
 
 use std::collections::BTreeSet;
@@ -31,7 +31,8 @@ use troupe_protocol::mcp::{LogLevel, Profile};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::{CallId, CallInFlight};
-use troupe_runtime::clock;
+use troupe_runtime::fair_share::{self, Share};
+use troupe_runtime::{clock, result_memory};
 
 use crate::upstream::failure::TransportFailure;
 use attribution::AbandonedCalls;
@@ -47,6 +48,7 @@ mod deferred;
 mod held;
 pub(super) mod options;
 pub(super) mod questions;
+mod results;
 pub(super) mod roots;
 mod silence;
 mod timeout;
@@ -128,6 +130,8 @@ struct CallEntry {
     cancel: Option<oneshot::Sender<()>>,
     answer: Option<AwaitedCall>,
     is_answered: bool,
+    /// The memory of a large result, until the caller's task takes it over.
+    result_share: Option<Share>,
 }
 
 /// A call that was passed to a connection.
@@ -237,7 +241,6 @@ impl CallTable {
         let (cancel, cancelled) = oneshot::channel();
         let id = next_call_id();
         let began = Instant::now();
-        let call_is_own = call.principal.is_none();
         let since = clock::now();
         let entry = CallEntry {
             call,
@@ -248,13 +251,26 @@ impl CallTable {
             cancel: Some(cancel),
             answer: None,
             is_answered: false,
+            result_share: None,
         };
         let mut entries = self.entries.lock();
         let calls_max = self.calls_max.load(Ordering::Relaxed);
-        let reserved = if call_is_own { OWN_CALLS_RESERVED } else { 0 };
-        if entries.len() >= calls_max + reserved {
+        let has_room = match entry.call.principal.as_deref() {
+            None => entries.len() < calls_max + OWN_CALLS_RESERVED,
+            Some(principal) => fair_share::admits(calls_max, entries.len(), 1, || {
+                let identity = principal.identity();
+                let callers = entries.values().filter_map(|entry| entry.call.principal.as_ref());
+                callers.filter(|caller| caller.has_identity(&identity)).count()
+            }),
+        };
+        if !has_room {
+            let state = if entries.len() < calls_max {
+                "nearly reached, and the rest is kept for callers with fewer calls"
+            } else {
+                "reached"
+            };
             return Err(TransportFailure::Overloaded(format!(
-                "the limit of {calls_max} concurrent calls is reached; retry later, or raise the server's calls_max"
+                "the limit of {calls_max} concurrent calls is {state}; retry later, or raise the server's calls_max"
             )));
         }
         entries.insert(id, entry);
@@ -304,9 +320,10 @@ impl CallTable {
     }
 
     /// Passes a response to the caller. Returns `false` if the caller no longer waits.
-    pub fn complete(self: &Arc<Self>, id: u64, answer: Result<RawReply, TransportFailure>) -> bool {
+    pub fn complete(self: &Arc<Self>, id: u64, mut answer: Result<RawReply, TransportFailure>) -> bool {
         let awaited = self.entries.lock().get_mut(&id).and_then(|entry| {
             entry.is_answered = true;
+            entry.count_result(&mut answer);
             entry.answer.take()
         });
         self.silence.lock().responded(Instant::now());
@@ -441,9 +458,12 @@ impl CallTable {
 impl Drop for OpenCall {
     fn drop(&mut self) {
         let mut entries = self.table.entries.lock();
-        let Some(entry) = entries.remove(&self.id) else {
+        let Some(mut entry) = entries.remove(&self.id) else {
             return;
         };
+        if let Some(share) = entry.result_share.take() {
+            result_memory::hold(share);
+        }
         if let Some(caller) = entry.caller {
             self.table.deferred.ended(caller);
         }

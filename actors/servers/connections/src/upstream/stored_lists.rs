@@ -30,6 +30,7 @@ use troupe_store::replicated::WRITE_TIMEOUT;
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 
 use crate::upstream::account::AccountKey;
+use crate::upstream::connection_key::FOR_LISTS;
 use crate::upstream::logs::ServerLogs;
 use recheck_queue::RecheckQueue;
 use record::{GivenList, ListKey, ListRecord};
@@ -250,6 +251,17 @@ impl StoredLists {
         list
     }
 
+    /// The list for a kind of client, unless the server's shared list has changed since it was read.
+    pub(in crate::upstream) async fn get_unless_outdated(&self, key: &ListKey) -> Option<GivenList> {
+        let shared_key = ListKey::shared(&key.server, key.kind).to_record_key();
+        let read_at_ms = |key: &str| Some(self.tree.get(key).ok()??.read_at_ms);
+        let is_current = read_at_ms(&key.to_record_key())? >= read_at_ms(&shared_key)?;
+        if !is_current || self.queued.lock().contains_key(&shared_key) {
+            return None;
+        }
+        self.get(key).await
+    }
+
     /// Discards the lists that were read with an earlier login of this owner, or with the server's own.
     pub(in crate::upstream) async fn discard(&self, server: &ServerName, owner: Option<&str>) {
         let prefix = match owner {
@@ -370,6 +382,10 @@ impl StoredLists {
         let Some(list) = &reading.list else {
             return false;
         };
+        // Only its record tells that a kind of client gets the shared list.
+        if reading.key.owner.as_deref() == Some(FOR_LISTS) {
+            return false;
+        }
         if reading.key.is_shared() || list.is_private || self.servers.accounts(server) == Accounts::Personal {
             return false;
         }

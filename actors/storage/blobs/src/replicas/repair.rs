@@ -9,8 +9,10 @@ use futures::stream::{self, StreamExt};
 use parking_lot::Mutex;
 use serde::Serialize;
 use tokio::time::{Instant, sleep, timeout};
+use troupe_protocol::api::{Remedy, Warning, WarningCode, WarningScope};
 use troupe_protocol::cluster::MemberState;
 use troupe_protocol::id::NodeId;
+use troupe_protocol::text::counted;
 use troupe_runtime::Deadline;
 use troupe_store::BlobId;
 use troupe_store::replicated::WRITE_TIMEOUT;
@@ -44,6 +46,8 @@ pub(crate) struct RepairCounts {
     pub under_replicated: usize,
     /// Those of them with fewer than a new blob needs.
     pub below_majority: usize,
+    /// Whether a node that is up has failed to store a copy.
+    pub is_refused: bool,
     pub duration_ms: u64,
 }
 
@@ -144,6 +148,7 @@ impl RepairPass<'_> {
                 }
             }
         }
+        counts.is_refused = !self.refusing.lock().is_empty();
         counts.duration_ms = began.elapsed().as_millis() as u64;
         Ok((counts, surplus))
     }
@@ -187,6 +192,25 @@ impl BlobReplicas<'_> {
             swept?;
         }
         Ok(counts)
+    }
+
+    /// The warning about copies that the last pass could not make. A node that is down has a warning of its own.
+    pub fn warning(self) -> Option<Warning> {
+        let counts = (*self.state().last_repair.lock())?;
+        (counts.is_refused && counts.under_replicated > 0).then(|| {
+            let reason = format!(
+                "other nodes have failed to store their copies of {} of chats, documents or results",
+                counted(counts.under_replicated, "file")
+            );
+            let advice = "free space on the other nodes, or add a node; the copies follow within a minute";
+            Warning::new(
+                WarningCode::CopiesMissing,
+                WarningScope::Node,
+                "Files have too few copies",
+                reason,
+            )
+            .with_remedy(Remedy::manual("Make room for the copies", advice))
+        })
     }
 
     /// Gives the blobs of this node their copies now.

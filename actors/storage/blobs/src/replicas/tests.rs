@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use troupe_cluster::testkit::Net;
+use troupe_protocol::api::WarningCode;
 use troupe_protocol::id::NodeId;
 
 use super::repair::ABSENCE_MAX;
@@ -175,4 +176,31 @@ async fn leaving_nodes_hand_their_blobs_over_and_a_blob_goes_with_its_reference(
         node.sweep().await.unwrap();
     }
     assert!(cluster.holders(&ids[0]).is_empty() && !cluster.holders(&ids[1]).is_empty());
+}
+
+#[tokio::test]
+async fn a_copy_that_no_node_can_store_is_reported_until_it_is_made() {
+    let cluster = TestCluster::new(5);
+    let ids = cluster.fill().await;
+    cluster.repair(0..5).await;
+    let holders = cluster.holders(&ids[0]);
+    let holder = holders[0];
+    assert_eq!(cluster.nodes[holder].replicas().warning(), None);
+    // A file takes the place of the blob's folder, as if the disk were full.
+    let others = (0..5).filter(|number| *number != holder);
+    let folders =
+        Vec::from_iter(others.map(|number| cluster.nodes[number].path(&ids[0]).parent().unwrap().to_owned()));
+    for folder in &folders {
+        let _ = std::fs::remove_dir_all(folder);
+        std::fs::write(folder, "").unwrap();
+    }
+    cluster.repair([holder]).await;
+    let warning = cluster.nodes[holder].replicas().warning().unwrap();
+    assert_eq!(warning.code, WarningCode::CopiesMissing);
+
+    for folder in folders {
+        std::fs::remove_file(folder).unwrap();
+    }
+    cluster.repair([holder]).await;
+    assert_eq!(cluster.nodes[holder].replicas().warning(), None);
 }

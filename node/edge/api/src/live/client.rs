@@ -13,7 +13,6 @@ use futures::{Stream, StreamExt, stream::select_all};
 use strum::VariantNames;
 use tokio::time::Instant;
 use tokio_stream::{StreamMap, wrappers::BroadcastStream};
-use troupe_edge::state::LiveClient;
 use troupe_edge::{ApiError, ApiResult, Caller};
 use troupe_protocol::{
     error::Code,
@@ -22,6 +21,7 @@ use troupe_protocol::{
     server::Audience,
 };
 use troupe_runtime::Ticker;
+use troupe_runtime::fair_share::Share;
 
 use super::{approvals, documents, lagged, shown, text_of};
 use crate::live_channels::EventText;
@@ -58,7 +58,7 @@ pub async fn live(
             format!("this path requires a WebSocket upgrade: {}", refused.body_text()),
         )
     })?;
-    let place = state.enter_live().ok_or_else(|| {
+    let place = state.enter_live(&caller.principal).ok_or_else(|| {
         ApiError::new(
             Code::TooManyRequests,
             "the node has reached its limit of live clients (edge.live_clients_max); retry",
@@ -78,11 +78,11 @@ struct Client {
     caller: Caller,
     topics: StreamMap<String, Events>,
     heard: Instant,
-    _place: LiveClient,
+    _place: Share,
 }
 
 impl Client {
-    fn new(state: ApiState, caller: Caller, place: LiveClient) -> Self {
+    fn new(state: ApiState, caller: Caller, place: Share) -> Self {
         Self {
             state,
             caller,

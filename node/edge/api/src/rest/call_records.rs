@@ -164,10 +164,12 @@ fn explained(state: &ApiState, record: CallRecord) -> CallExplanation {
     if let Some(node) = record.interrupted_by {
         let end = match record.outcome {
             CallRecordOutcome::Lost => "",
-            _ => "; the call was repeated",
+            _ => ", and was repeated",
         };
-        let node = node_name(state, node);
-        sentences.push(format!("Node {node} failed during the call{end}."));
+        let membership = state.cluster.membership();
+        let member = membership.members.get(&node);
+        let node = member.map_or("a removed node", |member| member.name.as_str());
+        sentences.push(format!("The call lost its connection to {node}{end}."));
     }
     CallExplanation {
         sentence: sentences.join(" "),
@@ -207,6 +209,7 @@ fn subject(query: &CallRecordQuery) -> String {
         ("server", query.server.clone()),
         ("tool", query.tool.clone()),
         ("outcome", query.outcome.map(|outcome| outcome.to_string())),
+        ("failed", query.failed.map(|failed| failed.to_string())),
         ("method", query.method.clone()),
         ("node", query.node.map(|node| node.to_string())),
         ("trace", query.correlation_id.map(|id| id.to_string())),

@@ -183,7 +183,7 @@ async fn add(
         because: "documents.file_bytes_max",
         budget: &state.bodies,
     };
-    let file = read_body_of(&parts.headers, body, &limits).await;
+    let file = read_body_of(&parts.headers, body, Some(&caller.principal), &limits).await;
     let file = file.map_err(|error| match error.problem().status {
         413 => too_large(&query.name, content_length(&parts.headers), limits.bytes_max),
         _ => error,

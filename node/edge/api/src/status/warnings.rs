@@ -41,6 +41,7 @@ pub fn own_warnings(state: &ApiState, reports: &[ActorReport]) -> Vec<Warning> {
     warnings.extend(backup_warning(&state.backups.last()));
     warnings.extend(unencrypted_backups_warning(&state.config.backup));
     warnings.extend(state.compaction.warning());
+    warnings.extend(state.blobs.replicas().warning());
     warnings.extend(DiskSpace::of(state.store.folder()).and_then(DiskSpace::warning));
     warnings.extend(
         capacity::usage(state)

@@ -11,7 +11,7 @@ use std::{
     net::SocketAddr,
     sync::{
         Arc, Weak,
-        atomic::{AtomicBool, AtomicUsize, Ordering},
+        atomic::{AtomicBool, Ordering},
     },
     time::{Duration, Instant},
 };
@@ -37,7 +37,9 @@ use troupe_store::StoreError;
 use crate::Caller;
 use crate::address::NodeAddress;
 use crate::audited::AuditScope;
-use crate::body::BodyBudget;
+use troupe_runtime::fair_share::{Holder, Share, SharedBudget};
+
+use crate::body::BODIES_BYTES_MAX;
 use crate::certificates::CertificateStore;
 use crate::connections::ConnectionCounts;
 use crate::origin::OriginPolicy;
@@ -118,13 +120,13 @@ pub struct EdgeContext {
     /// Recent registrations of such clients.
     pub registrations: PerMinute,
     /// The memory budget of their requests. Anyone can send these, so they do not use [`Self::bodies`].
-    pub oauth_bodies: BodyBudget,
+    pub oauth_bodies: SharedBudget,
     pub scim_reports: ScimReports,
     failed_sign_ins: PerMinute,
-    live_clients: Arc<AtomicUsize>,
+    live_clients: SharedBudget,
     has_been_ready: AtomicBool,
     /// The memory budget of request bodies.
-    pub bodies: BodyBudget,
+    pub bodies: SharedBudget,
     /// See [`is_closed`](Self::is_closed).
     pub closed: ClosedFlag,
     /// Cancelled when the node begins to leave: it still responds while other nodes take over its work.
@@ -164,6 +166,7 @@ impl EdgeState {
         forwarded_requests.register(&handles.cluster);
         let peers = PeerClient::new(handles.cluster.clone());
         let oauth_clients = Clients::new(handles.access.clone(), config.oauth.private_client_hosts.clone());
+        let live_clients = SharedBudget::new(edge.live_clients_max.count());
         let state = Self(OpaqueArc::new(EdgeContext {
             config,
             handles,
@@ -177,12 +180,12 @@ impl EdgeState {
             peers,
             oauth_clients,
             registrations: PerMinute::new(REGISTRATIONS_MAX, REGISTRATIONS_OF_ADDRESS_MAX),
-            oauth_bodies: BodyBudget::new(OAUTH_BODIES_BYTES_MAX),
+            oauth_bodies: SharedBudget::new(OAUTH_BODIES_BYTES_MAX),
             scim_reports: ScimReports::default(),
             failed_sign_ins: PerMinute::new(FAILED_SIGN_INS_MAX, FAILED_SIGN_INS_MAX),
-            live_clients: Arc::default(),
+            live_clients,
             has_been_ready: AtomicBool::new(false),
-            bodies: BodyBudget::default(),
+            bodies: SharedBudget::new(BODIES_BYTES_MAX),
             closed: ClosedFlag::default(),
             leaving: CancellationToken::new(),
             stopping: CancellationToken::new(),
@@ -261,21 +264,15 @@ impl EdgeState {
         let _ = self.find(|| self.has_started().then_some(())).await;
     }
 
-    /// Reserves a place for a live client, if one is free.
-    pub fn enter_live(&self) -> Option<LiveClient> {
-        let places_max = self.config.edge.live_clients_max.count();
-        let enter = |taken| (taken < places_max).then_some(taken + 1);
-        let entered = self
-            .live_clients
-            .try_update(Ordering::Relaxed, Ordering::Relaxed, enter);
-        entered
-            .is_ok()
-            .then(|| LiveClient(Arc::clone(&self.live_clients)))
+    /// Reserves a place for a live client, if one is free for this person.
+    pub fn enter_live(&self, principal: &Principal) -> Option<Share> {
+        let mut place = self.live_clients.share(Holder::of(Some(principal)));
+        place.try_grow_to(1).then_some(place)
     }
 
     /// Number of live clients.
     pub fn live_clients(&self) -> usize {
-        self.live_clients.load(Ordering::Relaxed)
+        self.live_clients.used()
     }
 
     /// Starts an audit event. Call it before the action, so that the action is logged whatever becomes of the request.
@@ -360,14 +357,5 @@ impl WeakEdgeState {
     /// The state, while the node runs.
     pub fn upgrade(&self) -> Option<EdgeState> {
         self.0.upgrade().map(|context| EdgeState(context.into()))
-    }
-}
-
-/// The place of a live client; free again when dropped.
-pub struct LiveClient(Arc<AtomicUsize>);
-
-impl Drop for LiveClient {
-    fn drop(&mut self) {
-        self.0.fetch_sub(1, Ordering::Relaxed);
     }
 }

@@ -7,7 +7,6 @@ use std::sync::Arc;
 
 use base64::{Engine, engine::general_purpose::STANDARD};
 use futures::future::BoxFuture;
-use troupe_edge::body::{BodyBudget, BodyPermit};
 use troupe_multimodal::speech::activity::DetectorState;
 use troupe_multimodal::speech::listener::{DetectionSettings, SpeechEvent, UtteranceDetector};
 use troupe_multimodal::speech::sound::resample::Resampler;
@@ -17,6 +16,7 @@ use troupe_protocol::{
     error::Code,
     openai::realtime::session::{SAMPLE_RATE_HZ, TurnDetection},
 };
+use troupe_runtime::fair_share::Share;
 
 use crate::error::{HandlerResult, OpenAiRefusal};
 
@@ -43,14 +43,13 @@ pub struct AudioInput {
     /// The frames that wait for the end of `judgement`.
     unjudged: Vec<f32>,
     resampler: Resampler,
-    /// The audio budget of all clients, and the part that this client uses.
-    budget: BodyBudget,
-    held: BodyPermit,
+    /// This client's part of the budget for audio.
+    held: Share,
 }
 
 impl AudioInput {
     /// An input without audio.
-    pub fn new(speech: Speech, budget: BodyBudget) -> HandlerResult<Self> {
+    pub fn new(speech: Speech, held: Share) -> HandlerResult<Self> {
         Ok(Self {
             speech,
             listener: UtteranceDetector::default(),
@@ -58,8 +57,7 @@ impl AudioInput {
             judgement: None,
             unjudged: Vec::new(),
             resampler: resampler()?,
-            budget,
-            held: BodyPermit::default(),
+            held,
         })
     }
 
@@ -69,7 +67,7 @@ impl AudioInput {
         let resampled = self.resampler.push(&samples_of("audio", audio)?, &mut samples);
         resampled.map_err(|reason| OpenAiRefusal::new(Code::Internal, reason))?;
         let samples_kept = self.samples_kept() + samples.len();
-        hold(&mut self.held, samples_kept, &self.budget)?;
+        hold(&mut self.held, samples_kept)?;
         if !detects_speech {
             if self.listener.buffered_seconds() >= KEPT_SECONDS_MAX {
                 let detail =
@@ -171,8 +169,8 @@ impl AudioInput {
 }
 
 /// Reserves memory for this much audio in the budget of all clients.
-pub fn hold(held: &mut BodyPermit, samples: usize, budget: &BodyBudget) -> HandlerResult<()> {
-    if held.has_room_for(samples * size_of::<f32>(), budget) {
+pub fn hold(held: &mut Share, samples: usize) -> HandlerResult<()> {
+    if held.try_grow_to(samples * size_of::<f32>()) {
         Ok(())
     } else {
         let detail = "the node has reached its memory limit for audio; retry later";

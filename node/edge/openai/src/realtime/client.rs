@@ -9,8 +9,6 @@ use futures::{StreamExt, future::BoxFuture, stream::FuturesOrdered};
 use serde::Deserialize;
 use tokio::time::Instant;
 use troupe_edge::Caller;
-use troupe_edge::body::BodyPermit;
-use troupe_edge::state::LiveClient;
 use troupe_multimodal::speech::listener::SpeechEvent;
 use troupe_multimodal::speech::{Priority, SpeechError, SpeechRecording, Transcript};
 use troupe_protocol::{
@@ -25,6 +23,7 @@ use troupe_protocol::{
     trace::Outcome,
 };
 use troupe_runtime::Ticker;
+use troupe_runtime::fair_share::{Holder, Share};
 use troupe_runtime::trace::new_correlation_id;
 
 use self::responding::{RunningResponse, next_of};
@@ -64,7 +63,7 @@ pub struct RealtimeClient {
     is_answer_cut: bool,
     /// When the client last sent something.
     heard: Instant,
-    _place: LiveClient,
+    _place: Share,
 }
 
 /// A recording of speech.
@@ -95,7 +94,7 @@ type CloseReason = Option<(u16, &'static str)>;
 
 impl RealtimeClient {
     /// A client without input.
-    pub fn new(state: OpenAiState, caller: Caller, model: String, place: LiveClient) -> Self {
+    pub fn new(state: OpenAiState, caller: Caller, model: String, place: Share) -> Self {
         let voice = state.speech.speaks();
         let mute = (voice.state != ModelState::Ready).then(|| missing_model_text(voice.detail, &caller));
         Self {
@@ -282,8 +281,12 @@ impl RealtimeClient {
             Some(audio_input) => Ok(audio_input),
             none => {
                 let speech = self.state.speech.clone();
-                let budget = self.state.budgets.sound.clone();
-                Ok(none.insert(AudioInput::new(speech, budget)?))
+                let held = self
+                    .state
+                    .budgets
+                    .sound
+                    .share(Holder::of(Some(&self.caller.principal)));
+                Ok(none.insert(AudioInput::new(speech, held)?))
             }
         }
     }
@@ -354,8 +357,12 @@ impl RealtimeClient {
             );
             return Err(OpenAiRefusal::new(Code::TooManyRequests, detail));
         }
-        let mut held = BodyPermit::default();
-        hold(&mut held, sound.samples.len(), &self.state.budgets.sound)?;
+        let mut held = self
+            .state
+            .budgets
+            .sound
+            .share(Holder::of(Some(&self.caller.principal)));
+        hold(&mut held, sound.samples.len())?;
         let events = self.talk.add_sound(item_id.clone())?;
         let state = self.state.clone();
         let trace = self.next_trace;

@@ -60,7 +60,7 @@ pub async fn open(
         let detail = format!("this path requires a WebSocket upgrade: {}", refused.body_text());
         OpenAiRefusal::new(Code::InvalidField, detail)
     })?;
-    let place = state.enter_live().ok_or_else(|| {
+    let place = state.enter_live(&caller.principal).ok_or_else(|| {
         let detail = "the node has reached its limit of live clients (edge.live_clients_max); retry";
         OpenAiRefusal::new(Code::TooManyRequests, detail)
     })?;

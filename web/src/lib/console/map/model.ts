@@ -15,6 +15,7 @@ export type Mark = {
   status: string;
   /** Those of the whole server: the history does not say which replica has answered. */
   calls: number;
+  medianMs: number | null;
   replicas: number;
   personal: number;
   /** Memory and CPU on this node, in words; empty without a process. */
@@ -67,6 +68,8 @@ function marksOf(overview: Overview, map: ClusterMap): Mark[] {
   const statuses = new Map(overview.servers.map((server) => [server.name, statusOf(server)]));
   const slow = new Set(overview.warnings.filter(({ code }) => code === "calls_slow").map(({ subject }) => subject));
   const erring = new Set(overview.warnings.filter(({ code, severity }) => code === "calls_failing" && severity === "warning").map(({ subject }) => subject));
+  // A suspended actor notices no end of its process, and starts none.
+  const suspended = new Set(overview.warnings.filter(({ code }) => code === "suspended").map(({ subject }) => subject?.match(/^node\/upstreams\/([^@/]+)/)?.[1]));
   const silent = new Set(overview.nodes.filter(({ figures }) => !figures).map(({ id }) => id));
   const calls = new Map<string, number>();
   for (const route of map.traffic) calls.set(route.server, (calls.get(route.server) ?? 0) + route.calls);
@@ -75,17 +78,18 @@ function marksOf(overview: Overview, map: ClusterMap): Mark[] {
     const status = statuses.get(server) ?? "unknown";
     if (status !== "online") return status;
     if (node && silent.has(node)) return "unknown";
+    if (suspended.has(server)) return "suspended";
     return erring.has(server) ? "errors" : slow.has(server) ? "slow" : status;
   }
 
   const usages = new Map(map.nodes.map(({ id, report }) => [id, report?.usage]));
 
-  return map.servers.flatMap(({ name, is_process, nodes }) => {
+  return map.servers.flatMap(({ name, is_process, nodes, median_ms }) => {
     const replicas = new Set(nodes);
     const withPeople = map.nodes.filter(({ report }) => is_process && report?.personal_connections[name]).map(({ id }) => id);
     const places = replicas.size > 0 ? [...new Set([...nodes, ...withPeople])] : [null];
     const personalAt = (node: string | null) => sum(map.nodes.filter(({ id }) => !node || id === node).map(({ report }) => report?.personal_connections[name] ?? 0));
-    return places.map((node, index) => ({ key: `${name} ${index}`, server: name, node, isProcess: is_process, status: statusAt(name, node), calls: calls.get(name) ?? 0, replicas: Math.max(replicas.size, 1), personal: personalAt(node), usage: node ? usageOnNode(usages.get(node), name) : "" }));
+    return places.map((node, index) => ({ key: `${name} ${index}`, server: name, node, isProcess: is_process, status: statusAt(name, node), calls: calls.get(name) ?? 0, medianMs: median_ms ?? null, replicas: Math.max(replicas.size, 1), personal: personalAt(node), usage: node ? usageOnNode(usages.get(node), name) : "" }));
   });
 }
 

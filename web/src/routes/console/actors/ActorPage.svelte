@@ -30,7 +30,7 @@
   type Ending = { command: ActorCommand; text: string; does: string; toCalls: string };
   const ENDING: Ending[] = [
     { command: "restart", text: "Restart", does: "The actor finishes its current message and restarts with rebuilt state. Waiting messages stay in its mailbox.", toCalls: "Restarts only the actor. The connection and its calls continue; for a new process or connection, restart the server." },
-    { command: "drain", text: "Drain", does: "The actor handles its queued messages, accepts no new ones, then stops.", toCalls: "Closes the connection, and cancels its running calls. A later call starts a new actor." },
+    { command: "drain", text: "Drain", does: "The actor handles its queued messages and refuses new ones meanwhile. Then it restarts with rebuilt state.", toCalls: "Restarts only the actor, after its queued messages. The connection and its calls continue; to stop calls, disable the server." },
     { command: "kill", text: "Kill", does: "The actor stops immediately, even while it handles a message. Its supervisor decides whether to restart it.", toCalls: "Ends the actor as a crash would, and its supervisor restarts it. The connection and its calls continue." },
   ];
 

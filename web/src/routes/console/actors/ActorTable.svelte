@@ -56,7 +56,7 @@
             <tr>
               <td class="wrap-anywhere">
                 <div class="flex flex-wrap items-center gap-x-3">
-                  <a class="hover:text-accent font-mono text-xs" href={actorHref(actor.id, actor.node)}>{cluster.several ? actor.path.replace("node", cluster.nameOf(actor.node)) : actor.path}</a>
+                  <a class="hover:text-accent font-mono text-xs" href={actorHref(actor.path, actor.node)}>{cluster.several ? actor.path.replace("node", cluster.nameOf(actor.node)) : actor.path}</a>
                   {#if actor.status !== "idle" || actor.server}<ActorState {actor} bare />{/if}
                   <span class="text-muted text-xs">{PURPOSES[actor.kind]}</span>
                 </div>

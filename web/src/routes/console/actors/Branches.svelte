@@ -32,7 +32,7 @@
                 <ChevronRight class={["size-3.5 transition-transform", isOpen && "rotate-90"]} aria-hidden="true" />
               </button>
             {:else}<span class="w-6 shrink-0"></span>{/if}
-            <a class="hover:text-accent truncate py-1 font-mono" href={actorHref(actor.id, node)}>{name}</a>
+            <a class="hover:text-accent truncate py-1 font-mono" href={actorHref(actor.path, node)}>{name}</a>
             <span class="text-muted min-w-0 flex-1 truncate">{actor.status === "stopped" && actor.last_exit ? exitInWords(actor.last_exit) : actor.supervisor || actor.server ? "" : PURPOSES[actor.kind]}</span>
             {#if actor.restarts > 0}<span class="text-warn shrink-0">{plural(actor.restarts, "restart")}</span>{/if}
             {#if actor.mailbox_depth > 0}<span class="chip">{count(actor.mailbox_depth)} waiting</span>{/if}

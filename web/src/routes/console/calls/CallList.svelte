@@ -3,7 +3,7 @@
   import { fits, LONG_PERIODS, mergedFailures, rangeOf, statusOf, WITHOUT_RESULT } from "$lib/access/calls";
   import { here } from "$lib/address";
   import { del, get, path, type Query, withQuery } from "$lib/api";
-  import { callHref, callsHref, clientHref, filter } from "$lib/console/addresses";
+  import { callHref, callsHref, clientHref, filter, withFailed } from "$lib/console/addresses";
   import { cluster } from "$lib/console/cluster.svelte";
   import { since } from "$lib/console/history.svelte";
   import { nameText } from "$lib/console/names";
@@ -34,22 +34,24 @@
   /** Whole records have users, and are audited. Only a search reads them, and auditors, who have no other way. */
   const isWhole = $derived(session.readsRecords && (isSearch || !session.may("operator")));
   const cursor = $derived(conditions ? "" : param("cursor"));
-  const query: Record<string, string | undefined> = $derived.by(() => {
+  /** Asked anew for each request, because a period ends now. */
+  function query(): Record<string, string | undefined> {
     if (conditions) return { server: conditions.server, tool: conditions.tool, caller: conditions.client };
     const { client, period_s: _, until, ...others } = filter();
     const range = isWhole && param("period") in LONG_PERIODS ? rangeOf(param("period"), param("from"), param("to"), Date.now()) : { since: since(), until };
-    return { ...others, caller: param("caller") || client, since: range.since ?? undefined, until: range.until ?? undefined };
-  });
+    return withFailed({ ...others, caller: param("caller") || client, since: range.since ?? undefined, until: range.until ?? undefined });
+  }
+  const exportHref = () => here(`/api/v1${withQuery("/call-records/export", query())}`);
   const everyMs = () => (isFollowing && !cursor ? 3_000 : null);
 
   const ended = polled(everyMs, async (signal) => {
-    const read = (more?: Query) => get<CallRecordPage>(isWhole ? "/call-records" : "/call-history/calls", { ...query, ...more, limit, cursor: cursor || NEWEST }, { signal });
+    const read = (more?: Query) => get<CallRecordPage>(isWhole ? "/call-records" : "/call-history/calls", { ...query(), ...more, limit, cursor: cursor || NEWEST }, { signal });
     if (!failingSince) return read();
     return mergedFailures(await Promise.all(WITHOUT_RESULT.map((outcome) => read({ outcome, since: failingSince }))), limit);
   });
   const running = polled(everyMs, async (signal) => {
-    const { server, tool, caller, node, outcome, until } = query;
-    if (outcome || until || cursor || !session.may("operator")) return [];
+    const { server, tool, caller, node, outcome, failed, until } = query();
+    if (outcome || failed || until || cursor || !session.may("operator")) return [];
     const isWanted = (call: CallInFlight) => fits(server, call.server) && fits(tool, call.name, `${call.server}__${call.name}`) && fits(node, call.node);
     const found = (await get<Page<CallInFlight>>("/calls", undefined, { signal })).items.filter(isWanted);
     const names = caller && found.length > 0 ? await namesOf(caller, signal) : [];
@@ -72,7 +74,7 @@
   {#if conditions}
     <a class="link text-xs" href={callsHref({ ...conditions, period: "7d" })}>All calls</a>
   {:else}
-    {#if session.readsRecords}<a class="btn btn-small" href={here(`/api/v1${withQuery("/call-records/export", query)}`)} download="call-records.jsonl">Export as JSON lines</a>{/if}
+    {#if session.readsRecords}<a class="btn btn-small" href={exportHref()} onclick={({ currentTarget }) => (currentTarget.href = exportHref())} download="call-records.jsonl">Export as JSON lines</a>{/if}
     <button type="button" class="btn btn-small" onclick={() => (isFollowing = !isFollowing)}>{isFollowing ? "Pause updates" : "Resume updates"}</button>
   {/if}
 </div>
@@ -100,13 +102,13 @@
             {#if call.principal}<a class="hover:text-accent" href={clientHref(call.principal)}>{call.principal}</a>{:else}Troupe{/if}
             {#if user}<span class="text-muted text-xs">of {user}</span>{/if}
           </td>
-          {#if cluster.several}<td class="text-muted max-md:hidden">{cluster.nameOf(call.node)}</td>{/if}
+          {#if cluster.several}<td class="text-muted max-md:hidden">{cluster.formerNameOf(call.node)}</td>{/if}
           <td>
             <StatusBadge status={"outcome" in call ? statusOf(call) : (call.state ?? "running")} bare />
             {#if !("outcome" in call) && call.progress}<span class="text-muted text-xs tabular-nums">{call.progress.progress}{call.progress.total ? ` of ${call.progress.total}` : ""}</span>{/if}
             {#if !("outcome" in call)}<button type="button" class="btn btn-small btn-danger md:ml-2" aria-label="Cancel {title}" onclick={() => cancel(call)}>Cancel</button>{/if}
           </td>
-          <td class="num">{duration(ms)}</td>
+          <td class="num">{"outcome" in call && statusOf(call) === "outcome_unknown" ? "unknown" : duration(ms)}</td>
         </tr>
       {/each}
     </tbody>

@@ -1,9 +1,12 @@
 <script lang="ts">
+  import X from "@lucide/svelte/icons/x";
   import { LONG_PERIODS } from "$lib/access/calls";
+  import { type Known, readKnown } from "$lib/access/known";
   import { watchEvents, watchHistory } from "$lib/console/history.svelte";
-  import { param } from "$lib/query";
+  import { param, withParams } from "$lib/query";
   import { session } from "$lib/session.svelte";
   import Choice from "../../../components/Choice.svelte";
+  import Empty from "../../../components/Empty.svelte";
   import Loaded from "../../../components/Loaded.svelte";
   import Filter from "../Filter.svelte";
   import CallCharts from "./CallCharts.svelte";
@@ -11,21 +14,29 @@
   import CallList from "./CallList.svelte";
   import OutcomeList from "./OutcomeList.svelte";
 
+  let known = $state.raw<Known>();
+  if (session.readsRecords) void readKnown().then((found) => (known = found));
+  /** The user or key of a search in the records, as the history names it. */
+  const client = $derived(known?.users.includes(param("caller")) ? `user:${param("caller")}` : param("caller").replace(/^key:/, ""));
   // Auditors read the records, but not the history.
-  const history = session.may("operator") ? watchHistory() : null;
+  const history = session.may("operator") ? watchHistory(() => (client ? { client } : {})) : null;
   const events = history && watchEvents(() => ({}));
   const view = $derived(history ? param("view") : "");
   const searchesRecords = $derived(session.readsRecords && !isGrouping(view));
-  /** The history has seven days, and knows neither users nor patterns. */
-  const isBeyondHistory = $derived(!isGrouping(view) && ((searchesRecords && param("period") in LONG_PERIODS) || param("caller") !== "" || /\*|__/.test(param("server") + param("tool"))));
+  const hasPattern = $derived(/\*|__/.test(param("server") + param("tool")) || param("caller").includes("*"));
+  /** The history has seven days, and knows no patterns. */
+  const isBeyondHistory = $derived(!isGrouping(view) && ((searchesRecords && param("period") in LONG_PERIODS) || param("caller") !== "" || hasPattern));
 </script>
 
 <div class="flex flex-wrap justify-between gap-2">
   {#if history}<Choice name="view" label="Group by" texts={{ "": "Each call", servers: "Servers", tools: "Tools", clients: "Clients", errors: "Errors", outcomes: "Success in chats" }} />{/if}
+  {#if isGrouping(view) && param("caller")}<a class="btn btn-small bg-accent-soft ml-auto h-8 max-w-full" href="#{withParams({ caller: '' })}"><span class="truncate">User or key: {param("caller")}</span><X class="size-3.5 shrink-0" aria-label="remove" /></a>{/if}
   {#if view !== "outcomes"}<Filter conditions={searchesRecords ? ["node", "outcome"] : undefined} morePeriods={searchesRecords ? LONG_PERIODS : {}} />{/if}
 </div>
 {#if view === "outcomes"}
   <OutcomeList />
+{:else if isGrouping(view) && hasPattern}
+  <div class="panel"><Empty title="Only “Each call” searches with patterns" /></div>
 {:else}
   {#if history && !isBeyondHistory}
     <Loaded resource={history}>

@@ -34,7 +34,7 @@
       </h3>
       {#if cluster.several}<span class={["text-xs", area.is_leader ? "text-accent font-semibold" : "text-muted"]}>{area.role}</span>{/if}
       {#if area.zone}<span class="text-muted truncate text-xs">· {area.zone}</span>{/if}
-      <span class="ml-auto"><StatusBadge status={area.state} bare /></span>
+      <span class="ml-auto"><StatusBadge status={area.is_drained ? "drained" : area.state} bare /></span>
     </div>
     <div class="text-muted flex min-h-6 flex-wrap items-center justify-between gap-x-2 text-xs tabular-nums">
       <span>{figures ? `CPU ${cluster.cpuOf(area)} · ${size(figures.memory_bytes)}` : "Load unknown"}</span>

@@ -17,7 +17,7 @@
   const links = $derived(model.links.filter(({ from, to }) => from === area.id || to === area.id));
 </script>
 
-<SidePanel title={area.name} status={area.state}>
+<SidePanel title={area.name} status={area.is_drained ? "drained" : area.state}>
   {#if links.length > 0}
     <PanelPart title="Links">
       <ul class="space-y-0.5 text-xs">

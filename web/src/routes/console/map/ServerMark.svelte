@@ -4,7 +4,7 @@
   import Globe from "@lucide/svelte/icons/globe";
   import TriangleAlert from "@lucide/svelte/icons/triangle-alert";
   import type { Mark } from "$lib/console/map/model";
-  import { plural } from "$lib/format";
+  import { duration, plural } from "$lib/format";
   import { withParams } from "$lib/query";
   import { TONES, toneOf } from "$lib/tone";
   import type { ListSettings } from "./MarkList.svelte";
@@ -14,7 +14,7 @@
   const trouble = $derived(mark.status === "online" ? "" : mark.status);
   const tone = $derived(TONES[toneOf(mark.status)]);
   const Icon = $derived(trouble ? TriangleAlert : mark.isProcess ? Box : Globe);
-  const facts = $derived([plural(mark.calls, "call"), mark.replicas > 1 && `${mark.replicas} replicas`, mark.personal > 0 && `${mark.personal} personal`, mark.usage].filter(Boolean).join(" · "));
+  const facts = $derived([plural(mark.calls, "call"), mark.medianMs !== null && duration(mark.medianMs), mark.replicas > 1 && `${mark.replicas} replicas`, mark.personal > 0 && `${mark.personal} personal`, mark.usage].filter(Boolean).join(" · "));
   const isSelected = $derived(list.selected === mark.server);
   const point = () => list.onpoint({ kind: "server", name: mark.server });
   const leave = () => list.onpoint(null);

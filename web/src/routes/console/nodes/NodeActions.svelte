@@ -13,7 +13,7 @@
   type Action = { text: string; does: string; done: string; request: (member: MemberStatus) => ChangeRequest };
 
   const command = (name: MemberCommand) => (member: MemberStatus) => ({ method: "POST", path: path`/cluster/members/${member.id}/${name}`, body: { confirm: member.name } }) as const;
-  const DRAIN: Action = { text: "Drain", does: "The node moves its server processes, conversations and sessions to other nodes. Running calls finish. The node accepts no new work until you undrain or restart it. If servers cannot leave the node, the drain fails and names them: keep the machine running until you have moved them.", done: "is drained. Switch it off when its running calls have ended", request: command("drain") };
+  const DRAIN: Action = { text: "Drain", does: "The node moves its server processes, conversations and sessions to other nodes. New calls to its servers wait while running calls finish. Nothing is placed on the node until you undrain or restart it, but it still answers requests. If servers cannot leave the node, the drain fails and names them: keep the machine running until you have moved them.", done: "is drained. Switch it off when its running calls have ended", request: command("drain") };
   const UNDRAIN: Action = { text: "Undrain", does: "The node accepts server processes, conversations and sessions again.", done: "accepts work again", request: command("undrain") };
   const PROMOTE: Action = { text: "Promote", does: "The node becomes a voter. Each write needs a majority of the voters.", done: "is now a voter", request: command("promote") };
   const DEMOTE: Action = { text: "Demote", does: "The node becomes a learner: it receives all writes and has no vote.", done: "is now a learner", request: command("demote") };

@@ -48,7 +48,7 @@
               <a class="link font-medium" href="#/console/nodes/{member.name}">{member.name}</a>
               {#if member.is_self}<span class="text-muted block text-xs whitespace-nowrap">this node</span>{/if}
             </td>
-            <td><StatusBadge status={member.state} bare /></td>
+            <td><StatusBadge status={member.is_drained ? "drained" : member.state} bare /></td>
             <td><span class="chip">{member.is_leader ? "leader" : member.role}</span></td>
             {#if hasLabels}
               <td class="whitespace-nowrap">{member.zone ?? "–"}</td>

@@ -5,13 +5,22 @@
 //! ping after its earlier questions. A connection that several clients share gets no roots, except on a call's own
 //! stream: the server would use them for all clients. If a caller has roots, the server gets an error that says so, and
 //! otherwise an empty list.
+//!
+//! A question right after the handshake comes before the call that can reach the client. It waits for that call: some servers ask only once.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use troupe_protocol::mcp::Profile;
+
+use super::CallTable;
+use super::questions::ServerQuestion;
+
+/// How long a question for roots waits for the first request over its connection.
+pub(in crate::upstream) const EARLY_ROOTS_HELD_FOR: Duration = Duration::from_secs(2);
 
 /// Servers check the folders before they use them, and do not report when they have finished.
 const ROOTS_CHECK_TIME: Duration = Duration::from_millis(100);
@@ -28,6 +37,40 @@ pub(in crate::upstream) struct RootsState {
     is_unanswered: AtomicBool,
     /// The roots that it has. Locked while it receives them.
     given: tokio::sync::Mutex<SentRoots>,
+    early: Mutex<EarlyQuestion>,
+}
+
+#[derive(Default)]
+struct EarlyQuestion {
+    /// The last connection that has had a request.
+    used_connection: Option<u64>,
+    question: Option<ServerQuestion>,
+}
+
+impl CallTable {
+    /// Keeps a question for the only client's roots until this connection has its first request. Returns any other.
+    pub fn hold_early_roots(&self, connection: u64, question: ServerQuestion) -> Option<ServerQuestion> {
+        let Some(roots) = &self.roots else {
+            return Some(question);
+        };
+        let mut early = roots.early.lock();
+        if early.used_connection == Some(connection) || early.question.is_some() {
+            return Some(question);
+        }
+        early.question.replace(question)
+    }
+
+    /// Asks the client that question, or refuses it. `used_connection` has its first request now.
+    pub fn release_early_roots(self: &Arc<Self>, used_connection: Option<u64>) {
+        let Some(roots) = &self.roots else { return };
+        let mut early = roots.early.lock();
+        early.used_connection = used_connection.or(early.used_connection);
+        let question = early.question.take();
+        drop(early);
+        if let Some(Err((question, reason))) = question.map(|question| self.ask(None, question)) {
+            question.refuse_because(reason, Some(self.server()));
+        }
+    }
 }
 
 /// Identifies the roots that a server has.
@@ -59,6 +102,7 @@ impl RootsState {
             changes: AtomicU64::new(0),
             is_unanswered: AtomicBool::new(false),
             given: tokio::sync::Mutex::default(),
+            early: Mutex::default(),
         };
         profile.has_roots_of_one_client().then(|| Arc::new(roots()))
     }

@@ -24,6 +24,7 @@ use super::{attempt, hang};
 use crate::upstream::disclosure;
 use crate::upstream::events::UpstreamEvent;
 use crate::upstream::in_flight::HELD_FOR;
+use crate::upstream::in_flight::roots::EARLY_ROOTS_HELD_FOR;
 use crate::upstream::pooled_server::circuit::CircuitTransition;
 use crate::upstream::pooled_server::messages::UpstreamMessage;
 use crate::upstream::pooled_server::news::UpstreamNews;
@@ -342,6 +343,9 @@ impl UpstreamActor {
                 }
             }
             ConnectionNotice::RootsRefused => self.pooled_server.roots_refused(),
+            ConnectionNotice::RootsHeld => {
+                ctx.send_after(EARLY_ROOTS_HELD_FOR, UpstreamMessage::HeldQuestionsDue);
+            }
             ConnectionNotice::QuestionHeld => {
                 ctx.send_after(HELD_FOR, UpstreamMessage::HeldQuestionsDue);
             }
@@ -480,6 +484,7 @@ impl Actor for UpstreamActor {
                 }
             }
             UpstreamMessage::HeldQuestionsDue => {
+                self.pooled_server.calls.release_early_roots(None);
                 let refused = self.pooled_server.calls.refuse_held();
                 if refused > 0 {
                     self.pooled_server.log.note(&format!(

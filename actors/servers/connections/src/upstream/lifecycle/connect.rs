@@ -252,6 +252,7 @@ pub(in crate::upstream) fn is_worth_another(failure: &TransportFailure) -> bool 
         TransportFailure::Refused { status, .. } => !matches!(status, 401 | 403),
         TransportFailure::NotSent(_)
         | TransportFailure::TooLarge(_)
+        | TransportFailure::Dropped
         | TransportFailure::Overloaded(_)
         | TransportFailure::NeedsLogin
         | TransportFailure::NeedsScopes(_) => false,

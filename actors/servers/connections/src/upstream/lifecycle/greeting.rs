@@ -301,6 +301,9 @@ async fn initialize_http(
     let (dialect, mut info) = initialize_for(dependencies, initialize).await?;
     info.process.has_session_id = link.has_session();
     link.set_dialect(dialect);
+    if dependencies.profile.can_be_asked() {
+        link.open_stream(None);
+    }
     link.send(
         method::INITIALIZED,
         dialect.notification(method::INITIALIZED, None),

@@ -191,6 +191,13 @@ impl ConnectionStarter {
         );
         let pooled_server = Arc::new(pooled_server);
         pooled_server.calls.allow(self.calls_max(&name));
+        // A further connection to the same URL need not spend a round trip on finding the era.
+        if !connection_key.is_shared()
+            && !pooled_server.config.is_process()
+            && let Some(shared) = connection_pool.pooled_server(&name)
+        {
+            *pooled_server.handshake.era.lock() = *shared.handshake.era.lock();
+        }
         let (secrets, bearers) = connection_pool.credentials_of(pooled_server.account.as_ref());
         let events = connection_pool.events.clone();
         let of_actor = (Arc::clone(&pooled_server), secrets, bearers, events);

@@ -19,6 +19,7 @@ use troupe_protocol::failure::Failure;
 use troupe_protocol::jsonrpc::{RawMessage, RawReply};
 use troupe_protocol::mcp::{Era, method};
 use troupe_protocol::retry::Backoff;
+use troupe_runtime::result_memory::holding;
 use troupe_runtime::{Actor, ActorError, Context, Deadline, OpaqueArc};
 
 use super::questions;
@@ -68,7 +69,7 @@ impl Actor for LongCallRunners {
         match message {
             RunnersMessage::Run(job, done) => ctx.spawn("run a long call", async move {
                 // The caller may have left.
-                let _ = done.send(run(&pool, *job).await);
+                let _ = done.send(holding(pin!(run(&pool, *job))).await);
             }),
             RunnersMessage::Orphaned(call) => ctx.spawn("resume a long call", async move {
                 if let Ok(Err(error)) = tokio::time::timeout(RESUME_TIMEOUT, resume(&pool, &call)).await {

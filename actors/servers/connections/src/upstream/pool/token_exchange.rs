@@ -16,6 +16,7 @@ use sha2::{Digest, Sha256};
 use tokio::sync::OnceCell;
 use tokio::time::Instant;
 use troupe_outbound::http_client;
+use troupe_outbound::token_response::in_standard_form;
 use troupe_protocol::access::{Principal, SecretName, SecretTemplate};
 use troupe_runtime::Deadline;
 use url::{Url, form_urlencoded};
@@ -255,7 +256,7 @@ async fn request(
     let body = body.map_err(|error| error.to_string())?;
     if is_success {
         // The parser's error may contain the token.
-        return serde_json::from_slice(&body)
+        return serde_json::from_slice(&in_standard_form(body))
             .map_err(|_| "the response of the authorization server contains no access token".to_owned());
     }
     let refused: Option<ExchangeRefusal> = serde_json::from_slice(&body).ok();

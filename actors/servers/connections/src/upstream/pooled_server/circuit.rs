@@ -50,6 +50,7 @@ impl CallOutcome {
             // The server responds, though not correctly.
             TransportFailure::Refused { .. }
             | TransportFailure::TooLarge(_)
+            | TransportFailure::Dropped
             | TransportFailure::Protocol(_)
             | TransportFailure::NeedsLogin
             | TransportFailure::NeedsScopes(_) => Self::Works,

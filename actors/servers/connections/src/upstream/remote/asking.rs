@@ -3,6 +3,7 @@
 use super::relay::CallRelay;
 use super::wire::{PartialResponse, RequestText, UpstreamRequest, UpstreamResponse};
 use super::{RemoteCallError, RemoteServer, why_away};
+use crate::upstream::failure::TransportFailure;
 use crate::upstream::retry;
 use futures::future::BoxFuture;
 use serde_json::value::RawValue;
@@ -15,6 +16,8 @@ use troupe_protocol::cluster::Address;
 use troupe_protocol::failure::Failure;
 use troupe_protocol::wire::AsJson;
 use troupe_runtime::Deadline;
+use troupe_runtime::fair_share::Holder;
+use troupe_runtime::result_memory::ResultMeter;
 
 impl RemoteServer {
     pub(super) async fn text(
@@ -44,6 +47,9 @@ impl RemoteServer {
         let stream = self.cluster.stream(address, &question, deadline);
         let mut stream = stream.map_err(trouble)?;
         let mut text = String::new();
+        let holder = || relay.map_or_else(|| Holder::of(None), |relay| relay.calls.holder_of(relay.call));
+        // Pieces that wait would fill this node's memory all the same.
+        let mut meter = ResultMeter::new(&holder, false);
         loop {
             match stream.next().await.map_err(trouble)? {
                 StreamItem::Part(PartialResponse::Notification(message)) => {
@@ -65,7 +71,14 @@ impl RemoteServer {
                         relay.question(number, method, params, id);
                     }
                 }
-                StreamItem::Part(PartialResponse::Piece(piece)) => self.append(&mut text, &piece)?,
+                StreamItem::Part(PartialResponse::Piece(piece)) => {
+                    self.append(&mut text, &piece)?;
+                    if meter.grow_to(text.len(), self.message_bytes_max).await.is_err() {
+                        return Err(RemoteCallError::Final(
+                            TransportFailure::Dropped.into_error(&self.name, what),
+                        ));
+                    }
+                }
                 StreamItem::End(Ok(UpstreamResponse::Failed(AsJson(error)))) => {
                     return Err(RemoteCallError::answered((*error).into()));
                 }
@@ -80,6 +93,7 @@ impl RemoteServer {
                             self.append(&mut text, rest)?;
                         }
                     }
+                    meter.finish(text.len());
                     return Ok((answer, text));
                 }
                 StreamItem::End(Err(error)) => return Err(RemoteCallError::answered(error)),

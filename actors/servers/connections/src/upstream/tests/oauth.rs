@@ -97,13 +97,10 @@ async fn calls_are_accepted_after_a_login() {
             .is_some()
     );
 
-    // A revoked token is renewed, and later calls are accepted.
+    // A revoked token is renewed, and the call is sent again.
     *server.guarded.admitted.lock() = "another".to_owned();
-    let error = bed.call("guarded", "x").await.unwrap_err();
-    assert_eq!(error.code(), Code::UpstreamNeedsLogin, "{error}");
-    let refreshed = || server.guarded.refreshed.load(Ordering::SeqCst) == 1;
-    testkit::eventually(testkit::PATIENCE, refreshed).await.unwrap();
-    assert_eq!(text(&admitted(&bed).await), "in");
+    assert_eq!(text(&bed.call("guarded", "x").await.unwrap()), "in");
+    assert_eq!(server.guarded.refreshed.load(Ordering::SeqCst), 1);
 }
 
 /// The answer to the first accepted call: Troupe uses the server's new token after a short delay.
@@ -327,8 +324,7 @@ async fn an_authorization_server_may_reject_resource() {
     assert_eq!(text(&bed.call("guarded", "x").await.unwrap()), "in");
     // Tokens are renewed in the same way.
     *server.guarded.admitted.lock() = "another".to_owned();
-    bed.call("guarded", "x").await.unwrap_err();
-    assert_eq!(text(&admitted(&bed).await), "in");
+    assert_eq!(text(&bed.call("guarded", "x").await.unwrap()), "in");
 }
 
 #[tokio::test]
@@ -384,8 +380,7 @@ async fn a_401_without_a_challenge_asks_for_a_login_too() {
     assert_eq!(text(&bed.call("guarded", "x").await.unwrap()), "in");
     // A rejected token is renewed.
     *server.guarded.admitted.lock() = "another".to_owned();
-    bed.call("guarded", "x").await.unwrap_err();
-    assert_eq!(text(&admitted(&bed).await), "in");
+    assert_eq!(text(&bed.call("guarded", "x").await.unwrap()), "in");
 }
 
 #[tokio::test]

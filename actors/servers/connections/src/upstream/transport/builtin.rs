@@ -12,6 +12,7 @@ use troupe_protocol::failure::Failure;
 use troupe_protocol::jsonrpc::{self, Message, RawReply, edit};
 use troupe_protocol::mcp::method;
 use troupe_runtime::Deadline;
+use troupe_runtime::fair_share::Holder;
 
 use crate::upstream::failure::TransportFailure;
 use crate::upstream::in_flight::options::CallOptions;
@@ -150,6 +151,10 @@ fn refused(code: i64, message: &str, data: Option<&str>) -> RawReply {
 }
 
 impl ProgressReceiver for CallTable {
+    fn holder_of(&self, id: u64) -> Holder {
+        Self::holder_of(self, id)
+    }
+
     fn restart_timeout(&self, id: u64) {
         Self::restart_timeout(self, id);
     }

@@ -36,6 +36,8 @@ pub(crate) enum ConnectionNotice {
     SessionRenewed,
     /// A question of the server is waiting until only one client is possible.
     QuestionHeld,
+    /// A question for roots is waiting for the first request.
+    RootsHeld,
     /// The server has asked for roots, and got none.
     RootsRefused,
     /// The connection was lost.
@@ -182,7 +184,13 @@ impl ConnectionContext {
 
     /// Forwards a question to its client. If several clients are possible, the question waits until their other calls
     /// have ended.
-    fn asked(&self, call: Option<u64>, question: ServerQuestion) {
+    fn asked(&self, call: Option<u64>, mut question: ServerQuestion) {
+        if call.is_none() && question.method == method::ROOTS_LIST {
+            match self.calls.hold_early_roots(self.connection, question) {
+                Some(returned) => question = returned,
+                None => return self.notice(ConnectionNotice::RootsHeld),
+            }
+        }
         let (question, reason) = match self.calls.ask(call, question) {
             Ok(()) => return,
             Err((question, UndeliveredReason::SeveralCallers)) => match self.calls.hold(question) {

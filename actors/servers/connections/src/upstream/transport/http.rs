@@ -117,6 +117,7 @@ impl HttpLink {
             renewal: tokio::sync::Mutex::new(()),
             renewed: tokio::sync::Notify::new(),
             has_listened: tokio::sync::SetOnce::new(),
+            is_initialized: tokio::sync::SetOnce::new(),
             answers: parking_lot::Mutex::default(),
             itself: itself.clone(),
         });
@@ -197,13 +198,21 @@ impl HttpLink {
         self.link_state.send(method, &line).await
     }
 
-    /// Opens the stream for notifications and requests of the server. `listen` is the request for it at a modern
-    /// server.
+    /// Ends the handshake, and opens the stream for notifications and requests of the server, unless that of a legacy server is open.
+    /// `listen` is the request for it at a modern server.
+    pub fn listen(&self, listen: Option<EncodedRequest<'static>>) {
+        let _ = self.link_state.is_initialized.set(()); // a link has one handshake
+        if listen.is_some() || self.listening.lock().is_none() {
+            self.open_stream(listen);
+        }
+    }
+
+    /// Opens that stream. During the handshake, this saves a round trip.
     #[expect(
         clippy::disallowed_methods,
         reason = "the task is owned by the link and ends with it"
     )]
-    pub fn listen(&self, listen: Option<EncodedRequest<'static>>) {
+    pub fn open_stream(&self, listen: Option<EncodedRequest<'static>>) {
         let task = tokio::spawn(listen::run(Arc::clone(&self.link_state), listen));
         *self.listening.lock() = Some(AbortOnDropHandle::new(task));
     }
@@ -251,7 +260,6 @@ impl HttpLink {
     }
 
     pub async fn close(&self) {
-        drop(self.listening.lock().take());
         drop(self.listening_to_resources.lock().take());
         self.end_session().await;
         self.link_state
@@ -261,6 +269,7 @@ impl HttpLink {
 
     /// Ends the MCP session at the server, if there is one.
     pub async fn end_session(&self) {
+        drop(self.listening.lock().take());
         if let Some(session) = self.link_state.session.swap(None) {
             let target = &self.link_state.target;
             let headers = [

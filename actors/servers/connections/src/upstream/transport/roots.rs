@@ -25,6 +25,7 @@ pub(in crate::upstream) async fn give_roots(
     let Some(transfer) = roots.begin_transfer(context.connection).await else {
         return true;
     };
+    calls.release_early_roots(Some(context.connection));
     let giving = async {
         if transfer.have_changed() {
             // If this fails, the call returns the error.

@@ -410,7 +410,10 @@ impl ProcessIo {
             FramedRead::with_capacity(stdout, LineDecoder::new(self.message_bytes_max), 16 * 1024);
         loop {
             match lines.next().await {
-                Some(Ok(Line::Whole(line))) => self.received(line),
+                Some(Ok(Line::Whole(line))) => {
+                    self.connection_context.calls.wait_for_room(line.len()).await;
+                    self.received(line);
+                }
                 Some(Ok(Line::TooLong { id })) => self.passed_over(id),
                 Some(Err(error)) => {
                     return format!("cannot read the standard output of the process ({error})");

@@ -8,6 +8,7 @@ use troupe_protocol::access::SecretTemplate;
 use troupe_protocol::command_paths;
 use troupe_protocol::server::{OfficialStatus, ServerName};
 
+use super::mcp_remote::BridgedServer;
 use super::values::ServerValues;
 use super::{tool_choice, windows};
 use crate::draft::missing::inline;
@@ -61,6 +62,7 @@ impl ServerEntry<'_> {
         }
 
         let mut notes = Vec::new();
+        let mut tools_off = self.tools_off.to_vec();
         let kind = members.kind()?;
         let url = members.take(&["httpUrl", "url", "serverUrl", "server_url", "uri", "baseUrl"]);
         let command = members.take(&["command", "cmd"]);
@@ -70,7 +72,19 @@ impl ServerEntry<'_> {
                 notes.push("the entry has a URL and a command; Troupe uses the URL".to_owned());
                 self.http(&url, kind, &mut members)?
             }
-            (_, Some((_, command)), _) => self.stdio(&command, &mut members, &mut notes)?,
+            (_, Some((_, command)), _) => {
+                let words = self.command_line(&command, &mut members, &mut notes)?;
+                match BridgedServer::of(&words) {
+                    Some(bridged) => {
+                        notes.push(bridged.note(self.server));
+                        tools_off.extend(bridged.ignored_tools);
+                        members.0.insert("headers".to_owned(), bridged.headers.into());
+                        let kind = bridged.is_sse.then_some(EntryKind::Sse);
+                        self.http(&bridged.url.into(), kind, &mut members)?
+                    }
+                    None => self.stdio(words, &mut members, &mut notes)?,
+                }
+            }
             (None, None, _) => return Err(members.without_address()),
         };
         let list = |names: BTreeSet<String>| names.into_iter().collect::<Vec<_>>().join(", ");
@@ -87,7 +101,7 @@ impl ServerEntry<'_> {
                 "{filled} {verb} taken from this node's environment variables"
             ));
         }
-        let tool_rules = tool_choice::take(&mut members.0, self.tools_off, self.server);
+        let tool_rules = tool_choice::take(&mut members.0, &tools_off, self.server);
         // The importing command replaces an `envFile` that it can read. The node never reads a path of an uploaded file.
         let lacks_variables = members.0.get("envFile").is_some_and(Value::is_string);
         let enabled = !is_disabled && tool_rules.is_none() && !lacks_variables;
@@ -149,12 +163,12 @@ impl ServerEntry<'_> {
         Ok((transport, values))
     }
 
-    fn stdio(
+    fn command_line(
         &self,
         command: &Value,
         members: &mut EntryMembers,
         notes: &mut Vec<String>,
-    ) -> Result<(DraftTransport, ServerValues<'_>), String> {
+    ) -> Result<Vec<String>, String> {
         let mut words = match command {
             // One list with the program and its arguments.
             Value::Array(words) => texts("command", words)?,
@@ -169,6 +183,15 @@ impl ServerEntry<'_> {
         if words.first().is_none_or(|program| program.trim().is_empty()) {
             return Err("the command is empty".to_owned());
         }
+        Ok(words)
+    }
+
+    fn stdio(
+        &self,
+        mut words: Vec<String>,
+        members: &mut EntryMembers,
+        notes: &mut Vec<String>,
+    ) -> Result<(DraftTransport, ServerValues<'_>), String> {
         let mut env = members.pairs(&["env", "envs", "environment"])?;
         let mut cwd = members.text(&["cwd", "workingDirectory", "working_directory"]);
         for text in words

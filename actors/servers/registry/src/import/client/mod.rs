@@ -14,10 +14,12 @@
 //!
 //! `entry` reads one server, `placeholder` and `values` what stands for values of the client's machine, `example` finds values
 //! that the user has not replaced, `own` recognises entries that connect the client to Troupe, `name` names servers that have
-//! no unique name, `windows` adapts command lines that were written for Windows, `tool_choice` finds tools that are switched off.
+//! no unique name, `windows` adapts command lines that were written for Windows, `tool_choice` finds tools that are switched off,
+//! `mcp_remote` reads the URL that a command only leads to.
 
 mod entry;
 mod example;
+mod mcp_remote;
 mod name;
 mod own;
 mod placeholder;

@@ -245,7 +245,7 @@ fn variables_of_the_entry_itself_are_not_asked_for() {
         server("run", json!(["--token=${TOKEN}"])),
         ["run", "--token=abc", "TOKEN=abc"]
     );
-    // These programs fill in variables themselves.
+    // Troupe calls the URL of mcp-remote itself.
     let header = json!([
         "-y",
         "mcp-remote",
@@ -253,15 +253,19 @@ fn variables_of_the_entry_itself_are_not_asked_for() {
         "--header",
         "Authorization: Bearer ${TOKEN}"
     ]);
-    assert_eq!(server("npx", header)[5], "Authorization: Bearer ${TOKEN}");
+    assert_eq!(
+        server("npx", header),
+        ["https://h.example/mcp", "Authorization=Bearer abc"]
+    );
     let example = json!([
         "mcp-remote",
         "https://h.example/mcp",
         "--header",
         "Authorization: Bearer <KEY>"
     ]);
-    let secret = "Authorization: Bearer ${secret:server/x/value/KEY}";
-    assert_eq!(server("npx", example)[4], secret);
+    let secret = "Authorization=Bearer ${secret:server/x/value/KEY}";
+    assert_eq!(server("npx", example)[1], secret);
+    // A shell fills in variables itself.
     let script = json!(["-c", "exec server --key $TOKEN --user ${NAME}"]);
     assert_eq!(
         server("sh", script),

@@ -84,6 +84,8 @@ struct MapServer {
     is_process: bool,
     /// The node of each replica; empty for a URL.
     nodes: Vec<NodeId>,
+    /// Median duration of its calls in the last minute, in milliseconds.
+    median_ms: Option<f64>,
 }
 
 /// The calls that one node received for one server.
@@ -188,6 +190,7 @@ fn servers(state: &ApiState, membership: &Membership) -> Vec<MapServer> {
             name: entry.name.to_string(),
             is_process,
             nodes,
+            median_ms: None,
         });
     }
     servers
@@ -197,6 +200,9 @@ async fn add_traffic(state: &ApiState, map: &mut ClusterMap) -> ApiResult<()> {
     let traffic = state.history.traffic().await?;
     let registry = state.registry.view();
     map.traffic_since = traffic.since;
+    for server in &mut map.servers {
+        server.median_ms = traffic.median_ms(&server.name);
+    }
     for ((node, server), route) in traffic.routes {
         if registry
             .entry(&server)

@@ -53,6 +53,20 @@ pub(super) async fn show_overview(
     let membership = state.cluster.membership();
     let lost = state.cluster.lost_members();
     let leader = state.cluster.log().and_then(|log| log.status().leader);
+    let mut drained = Vec::new();
+    // Only the status knows, and it asks all nodes.
+    if membership
+        .members
+        .values()
+        .any(|member| member.state == MemberState::Draining)
+    {
+        let members = state.cluster.status().await.members.into_iter();
+        drained.extend(
+            members
+                .filter(|status| status.is_drained)
+                .map(|status| status.member.id),
+        );
+    }
     overview.nodes.extend(membership.members.values().map(|member| {
         NodeOverview {
             id: member.id,
@@ -62,6 +76,7 @@ pub(super) async fn show_overview(
             } else {
                 member.state
             },
+            is_drained: drained.contains(&member.id),
             is_leader: leader == Some(member.id) && !lost.contains(&member.id),
             is_self: member.id == state.node_id,
             url: member.url(state.certificates.is_some()),

@@ -1,10 +1,13 @@
 //! HTTP/2 connections. Each request is a task of its connection and ends with it.
 
+mod stall;
+
 use std::{
     convert::Infallible,
     net::SocketAddr,
     pin::pin,
     sync::{Arc, Weak},
+    time::Duration,
 };
 
 use axum::{body::Body, extract::Request};
@@ -34,10 +37,14 @@ pub async fn serve(
 ) {
     let service = service_fn(move |request: hyper::Request<Incoming>| {
         let answered = answer(with_host(request.map(Body::new)));
-        async move { Ok::<_, Infallible>(answered.await) }
+        async move { Ok::<_, Infallible>(answered.await.map(stall::WatchedBody::new)) }
     });
     let requests = Requests::default();
-    let connection = Builder::new(RequestExecutor(Arc::downgrade(&requests.0)))
+    let executor = RequestExecutor {
+        running: Arc::downgrade(&requests.0),
+        stall_timeout: limits.write_stall_timeout,
+    };
+    let connection = Builder::new(executor)
         .timer(TokioTimer::new())
         .max_concurrent_streams(STREAMS_MAX)
         .max_header_list_size(u32::try_from(limits.header_bytes_max).unwrap_or(u32::MAX))
@@ -97,14 +104,21 @@ impl Requests {
 
 /// Starts requests. Weak, because each request holds a copy.
 #[derive(Clone)]
-struct RequestExecutor(Weak<Mutex<RunningRequest>>);
+struct RequestExecutor {
+    running: Weak<Mutex<RunningRequest>>,
+    stall_timeout: Duration,
+}
 
 impl<F: Future<Output = ()> + Send + 'static> Executor<F> for RequestExecutor {
     fn execute(&self, request: F) {
-        let Some(running) = self.0.upgrade() else { return };
+        let Some(running) = self.running.upgrade() else {
+            return;
+        };
         let mut running = running.lock();
         while running.tasks.try_join_next().is_some() {}
         running.is_active = true;
-        running.tasks.spawn(request);
+        running
+            .tasks
+            .spawn(stall::until_stalled(request, self.stall_timeout));
     }
 }

@@ -34,6 +34,24 @@ impl UpstreamLists<'_> {
         Some(self.shown_by_guards(server, kind, list))
     }
 
+    /// The last list that a server gave to clients with these capabilities, as guards show it, if nothing says that it has changed.
+    #[boxed_future]
+    pub async fn stored_list_for_profile(
+        &self,
+        server: &ServerName,
+        kind: ListKind,
+        profile: Profile,
+    ) -> Option<Arc<Vec<Descriptor>>> {
+        let stored = self.upstreams.connection_pool.settings.stored_lists.as_ref()?;
+        let key = ListKey {
+            owner: Some(FOR_LISTS.to_owned()),
+            profile,
+            ..ListKey::shared(server, kind)
+        };
+        let list = stored.get_unless_outdated(&key).await?;
+        Some(self.shown_by_guards(server, kind, list))
+    }
+
     /// Follows the order in which a live list is chosen: the account's, that for the client's capabilities, the shared one.
     async fn stored_list_as_given(
         self,

@@ -51,9 +51,10 @@ impl PooledServer {
                     Err(error) => return (CallOutcome::Nothing, Err(error)),
                 }
             }
-            if let Some(roots) = &self.calls.roots
-                && !outgoing.withholds_roots
-            {
+            if outgoing.withholds_roots {
+                self.calls
+                    .release_early_roots(Some(connection.connection_context.connection));
+            } else if let Some(roots) = &self.calls.roots {
                 // Boxed: few calls need it, and it would make the future of every call larger.
                 let giving: BoxFuture<'_, bool> = Box::pin(give_roots(roots, &connection, &self.calls));
                 if !giving.await

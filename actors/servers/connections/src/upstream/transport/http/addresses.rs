@@ -11,8 +11,8 @@
 mod choice;
 
 use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
@@ -20,10 +20,11 @@ use futures::future::{BoxFuture, join, join_all};
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 use parking_lot::Mutex;
-use reqwest::{Client, Method, StatusCode};
+use reqwest::{Method, StatusCode};
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, timeout};
-use troupe_outbound::http_client::{AGENT, for_mcp_server};
+use troupe_outbound::http_client::{AGENT, ClientRoute};
+use troupe_outbound::keep_alive::ServerClient;
 use troupe_protocol::jsonrpc::RawReply;
 use url::{Position, Url};
 
@@ -61,25 +62,23 @@ async fn resolve(name: String) -> Vec<IpAddr> {
 pub(super) struct ServerAddress {
     ip: IpAddr,
     pub connections: Arc<Http1Pool>,
-    client: OnceLock<Result<Client, String>>,
+    /// Connects only to this address.
+    pub client: ServerClient,
     standing: Mutex<AddressHealth>,
 }
 
 impl ServerAddress {
-    fn new(ip: IpAddr, url: &Url) -> Option<Arc<Self>> {
+    fn new(ip: IpAddr, url: &Url, ca_certificate: Option<&str>) -> Option<Arc<Self>> {
         let socket = SocketAddr::new(ip, url.port_or_known_default()?);
         Some(Arc::new(Self {
             ip,
             connections: Arc::new(Http1Pool::new(format!("http://{socket}/").parse().ok()?)),
-            client: OnceLock::new(),
+            client: ServerClient::new(ClientRoute {
+                ip: Some(ip),
+                ..ClientRoute::new(url, ca_certificate, false)
+            }),
             standing: Mutex::default(),
         }))
-    }
-
-    /// The general client that connects only to this address.
-    pub fn client(&self, url: &Url, ca_certificate: Option<&str>) -> Result<Client, String> {
-        let create = || for_mcp_server(url, ca_certificate, Some(self.ip));
-        self.client.get_or_init(create).clone()
     }
 
     fn needs_check(&self) -> bool {
@@ -279,7 +278,9 @@ impl ServerAddresses {
         }
         let listed = found.into_iter().filter_map(|ip| {
             let known = former.iter().chain(primary.iter()).find(|known| known.ip == ip);
-            known.cloned().or_else(|| ServerAddress::new(ip, &self.url))
+            known
+                .cloned()
+                .or_else(|| ServerAddress::new(ip, &self.url, self.ca_certificate.as_deref()))
         });
         self.listed.store(Arc::new(listed.collect()));
     }
@@ -350,7 +351,7 @@ impl ServerAddresses {
 
     async fn ask_for_options(&self, address: &ServerAddress) -> Option<StatusCode> {
         if self.url.scheme() == "https" {
-            let client = address.client(&self.url, self.ca_certificate.as_deref()).ok()?;
+            let client = address.client.client().ok()?;
             let response = client.request(Method::OPTIONS, self.url.clone()).send().await;
             return Some(response.ok()?.status());
         }

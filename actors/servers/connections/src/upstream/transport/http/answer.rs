@@ -6,6 +6,8 @@ use futures::TryStreamExt;
 use reqwest::header::{HeaderMap, HeaderValue, WWW_AUTHENTICATE};
 use troupe_protocol::media_type;
 use troupe_protocol::retry::retry_after;
+use troupe_runtime::fair_share::Holder;
+use troupe_runtime::result_memory::ResultMeter;
 use url::Url;
 
 use super::response::Response;
@@ -62,11 +64,22 @@ pub(super) fn asks_for_token(headers: &HeaderMap) -> bool {
 }
 
 /// Reads the whole body, up to a maximum size.
-pub(super) async fn whole(mut response: Response, bytes_max: usize) -> Result<Vec<u8>, TransportFailure> {
+pub(super) async fn whole(response: Response, bytes_max: usize) -> Result<Vec<u8>, TransportFailure> {
+    whole_of(response, bytes_max, &|| Holder::of(None)).await
+}
+
+/// As [`whole`], for the result of a call of this holder.
+pub(super) async fn whole_of(
+    mut response: Response,
+    bytes_max: usize,
+    holder: &(dyn Fn() -> Holder + Sync),
+) -> Result<Vec<u8>, TransportFailure> {
+    let mut meter = ResultMeter::new(holder, response.can_wait());
     let expected = response.bytes_expected().unwrap_or_default();
     if expected > bytes_max as u64 {
         return Err(TransportFailure::TooLarge(bytes_max));
     }
+    meter.grow_to(expected as usize, expected as usize).await?;
     let mut body = Vec::with_capacity(expected as usize);
     while let Some(chunk) = response
         .try_next()
@@ -76,11 +89,13 @@ pub(super) async fn whole(mut response: Response, bytes_max: usize) -> Result<Ve
         if body.len() + chunk.len() > bytes_max {
             return Err(TransportFailure::TooLarge(bytes_max));
         }
+        meter.grow_to(body.len() + chunk.len(), bytes_max).await?;
         if body.len() > LARGE_MESSAGE_BYTES && body.capacity() < body.len() + chunk.len() {
             body.reserve_exact(bytes_max - body.len());
         }
         body.extend_from_slice(&chunk);
     }
+    meter.finish(body.len());
     Ok(body)
 }
 

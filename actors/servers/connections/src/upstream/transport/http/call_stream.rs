@@ -9,6 +9,7 @@ use troupe_protocol::failure::Failure;
 use troupe_protocol::jsonrpc::{ErrorObject, Kind, Message, ParseError, RawReply, edit};
 use troupe_protocol::mcp::Era;
 use troupe_protocol::upstream::LogSource;
+use troupe_runtime::result_memory::ResultMeter;
 
 use super::answer::{self, BodyKind};
 use super::events::SseEvents;
@@ -108,8 +109,10 @@ impl HttpLinkState {
         response: &mut Response,
         resume: &mut ResumePoint,
     ) -> Result<Option<RawReply>, TransportFailure> {
+        let holder = || self.connection_context.calls.holder_of(outgoing.id);
+        let mut meter = ResultMeter::new(&holder, response.can_wait());
         let mut events = SseEvents::new(response, self.message_bytes_max);
-        while let Some(mut event) = events.next().await? {
+        while let Some(mut event) = events.next_counted(Some(&mut meter)).await? {
             resume.last_event_id = event.id.take().or(resume.last_event_id.take());
             resume.pause = event
                 .retry_ms
@@ -137,6 +140,7 @@ impl HttpLinkState {
                 Ok(message) => message,
             };
             if let Some(span) = result_span(outgoing.id, &message, data.as_bytes()) {
+                meter.finish(data.len());
                 return result_at(data.into_bytes(), span).map(Some);
             }
             if let Some(answer) = answer_in(outgoing.id, &message) {

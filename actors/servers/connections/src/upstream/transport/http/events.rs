@@ -6,6 +6,7 @@
 use bytes::{Buf, Bytes};
 use compact_str::CompactString;
 use futures::{Stream, TryStreamExt};
+use troupe_runtime::result_memory::ResultMeter;
 
 use crate::upstream::failure::{TransportFailure, connection_failure};
 use crate::upstream::transport::LARGE_MESSAGE_BYTES;
@@ -52,6 +53,14 @@ impl<Body: Stream<Item = Result<Bytes, String>> + Unpin> SseEvents<Body> {
 
     /// The next event; `None` at the end of the stream.
     pub async fn next(&mut self) -> Result<Option<SseEvent>, TransportFailure> {
+        self.next_counted(None).await
+    }
+
+    /// As [`next`](Self::next), for an event that may be a result.
+    pub async fn next_counted(
+        &mut self,
+        mut meter: Option<&mut ResultMeter<'_>>,
+    ) -> Result<Option<SseEvent>, TransportFailure> {
         loop {
             if let Some(event) = self.parser.read(&mut self.unread)? {
                 return Ok(Some(event));
@@ -66,6 +75,10 @@ impl<Body: Stream<Item = Result<Bytes, String>> + Unpin> SseEvents<Body> {
             match self.body.try_next().await.map_err(interrupted)? {
                 Some(part) => self.unread = part,
                 None => return Ok(None),
+            }
+            if let Some(meter) = &mut meter {
+                let bytes = self.parser.buffer.len() + self.unread.len();
+                meter.grow_to(bytes, self.parser.bytes_max).await?;
             }
         }
     }

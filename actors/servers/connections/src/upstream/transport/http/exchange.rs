@@ -86,6 +86,8 @@ pub(super) struct HttpLinkState {
     pub renewed: tokio::sync::Notify,
     /// Set when the stream for notifications was opened, or could not be.
     pub has_listened: tokio::sync::SetOnce<()>,
+    /// Set when the handshake has ended.
+    pub is_initialized: tokio::sync::SetOnce<()>,
     /// Responses to the server's requests that are being sent.
     pub answers: Mutex<JoinSet<()>>,
     pub itself: Weak<HttpLinkState>,
@@ -406,7 +408,8 @@ impl HttpLinkState {
         match (response.status().is_success(), answer::body_of(&response)) {
             (true, BodyKind::Events) => self.read_events(outgoing, response).await,
             (true, BodyKind::Json) => {
-                let body = answer::whole(response, self.message_bytes_max).await?;
+                let holder = || self.connection_context.calls.holder_of(outgoing.id);
+                let body = answer::whole_of(response, self.message_bytes_max, &holder).await?;
                 let answer = match Message::parse_within(&body, self.message_bytes_max) {
                     Ok(message) => match result_span(outgoing.id, &message, &body) {
                         Some(span) => return result_at(body, span),

@@ -23,18 +23,15 @@ use tokio::runtime::Handle;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 use tower_service::Service;
-use troupe_outbound::http_client::{CONNECT_TIMEOUT, CONNECTING_TOOK_TOO_LONG, connection_cause};
+use troupe_outbound::http_client::{
+    CONNECT_TIMEOUT, CONNECTING_TOOK_TOO_LONG, IDLE_LIMIT_UNKNOWN, connection_cause,
+};
+use troupe_outbound::keep_alive::announced_limit;
 use troupe_protocol::error::innermost;
 
 use connection::{Connection, Readiness};
 use framing::{BodyState, ResponseHead};
 
-/// How long an idle connection is reused if the server announces no limit. uvicorn closes it after 5 s.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(4);
-/// Distance from an announced limit. A busy server closes a connection whose request it has not read yet.
-const IDLE_MARGIN: Duration = Duration::from_secs(2);
-/// Balancers drop idle connections after a minute, whatever the server announces.
-const IDLE_TIMEOUT_MAX: Duration = Duration::from_secs(50);
 /// Interval at which old and closed idle connections are removed.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(10);
 /// Maximum number of idle connections; the oldest are closed.
@@ -81,6 +78,8 @@ pub(super) struct PooledResponse {
     connection: Option<Box<Connection>>,
     /// Whether the caller has all that it needs, so that the call need not be cancelled.
     pub is_answered: bool,
+    /// After which pause the connection is reused if the server announces nothing.
+    pub idle_limit: Duration,
     pool: Arc<Http1Pool>,
 }
 
@@ -122,6 +121,7 @@ impl Http1Pool {
                     return Ok(PooledResponse {
                         connection: Some(connection),
                         is_answered: false,
+                        idle_limit: IDLE_LIMIT_UNKNOWN,
                         pool: Arc::clone(self),
                     });
                 }
@@ -154,11 +154,8 @@ impl Http1Pool {
         None
     }
 
-    fn keep(self: &Arc<Self>, connection: Box<Connection>, since: Instant) {
-        let timeout = match connection.head.idle_limit() {
-            Some(announced) => announced.saturating_sub(IDLE_MARGIN).min(IDLE_TIMEOUT_MAX),
-            None => IDLE_TIMEOUT,
-        };
+    fn keep(self: &Arc<Self>, connection: Box<Connection>, since: Instant, unannounced: Duration) {
+        let timeout = announced_limit(connection.head.values("keep-alive")).unwrap_or(unannounced);
         let kept = IdleConnection {
             connection,
             since,
@@ -238,8 +235,8 @@ impl Drop for PooledResponse {
         };
         let since = connection.read_at;
         match connection.settle() {
-            Readiness::Free => self.pool.keep(connection, since),
-            Readiness::Ending if self.is_answered => self.pool.keep(connection, since),
+            Readiness::Free => self.pool.keep(connection, since, self.idle_limit),
+            Readiness::Ending if self.is_answered => self.pool.keep(connection, since, self.idle_limit),
             Readiness::Ending | Readiness::Unusable => {}
         }
     }

@@ -35,10 +35,20 @@ pub(super) async fn run(link_state: Arc<HttpLinkState>, listen: Option<EncodedRe
     while !link_state.connection_context.is_gone() {
         // Created before the request, so that no new session is missed.
         let renewed = link_state.renewed.notified();
+        let is_early = !link_state.is_initialized.initialized();
         let opened = match &listen {
             Some(listen) => link_state.post(listen, None).await.ok(),
             None => open(&link_state, last_event_id.as_deref()).await,
         };
+        let is_settled = |response: &Response| {
+            response.status().is_success() || response.status() == StatusCode::METHOD_NOT_ALLOWED
+        };
+        if is_early && !opened.as_ref().is_some_and(is_settled) {
+            // A server may refuse the stream until it has got `notifications/initialized`.
+            drop(opened);
+            link_state.is_initialized.wait().await;
+            continue;
+        }
         let _ = link_state.has_listened.set(()); // at the first time
         let mut requested = None;
         if let Some(response) = opened {

@@ -53,6 +53,11 @@ impl Response {
         }
     }
 
+    /// Whether its body may stay unread for a while. The streams of HTTP/2 share one window, so an unread one blocks the others.
+    pub fn can_wait(&self) -> bool {
+        !matches!(self, Self::General(response) if response.version() >= http::Version::HTTP_2)
+    }
+
     /// The first header with this name.
     pub fn header(&self, name: &'static str) -> Option<&[u8]> {
         match self {

@@ -287,7 +287,13 @@ impl SseLinkState {
             match events.next().await {
                 Ok(None) => break "the server ended the event stream".into(),
                 Err(failure) => break failure.reason(),
-                Ok(Some(event)) => self.received(event),
+                Ok(Some(event)) => {
+                    self.connection_context
+                        .calls
+                        .wait_for_room(event.data.len())
+                        .await;
+                    self.received(event);
+                }
             }
         };
         self.connection_context.lost(reason);

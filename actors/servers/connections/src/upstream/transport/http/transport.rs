@@ -6,6 +6,7 @@
 
 use std::borrow::Cow;
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use reqwest::header::{
     ACCEPT_ENCODING, AUTHORIZATION, CONTENT_LENGTH, COOKIE, HOST, HeaderMap, HeaderValue, LOCATION,
@@ -16,9 +17,10 @@ use tokio::sync::OnceCell;
 use tokio_util::task::AbortOnDropHandle;
 use troupe_outbound::caller_name::{self, CallerHeaders};
 use troupe_outbound::content_coding;
-use troupe_outbound::http_client::{AGENT, describe, for_mcp_server, with_remedy};
+use troupe_outbound::http_client::{AGENT, ClientRoute, describe, with_remedy};
+use troupe_outbound::keep_alive::ServerClient;
 use troupe_protocol::address::is_on_this_machine;
-use troupe_runtime::boxed;
+use troupe_runtime::{Deadline, boxed};
 use url::Url;
 
 use super::addresses::{ServerAddress, ServerAddresses, system_resolver};
@@ -36,6 +38,9 @@ const PROXY_VARIABLES: [&str; 4] = ["http_proxy", "HTTP_PROXY", "all_proxy", "AL
 /// The variables that name a proxy for HTTPS.
 const TLS_PROXY_VARIABLES: [&str; 4] = ["https_proxy", "HTTPS_PROXY", "all_proxy", "ALL_PROXY"];
 
+/// How long a request whose token was rejected waits for a new one.
+const RENEWAL_TIMEOUT: Duration = Duration::from_secs(10);
+
 /// A header that depends on the request: its name and its value.
 pub(super) type Header<'a> = (&'a str, &'a [u8]);
 
@@ -49,6 +54,7 @@ pub(super) struct HttpTarget {
     /// Whether the server has an authorization server. Determined at the first 401 response that does not say so.
     has_login: OnceCell<bool>,
     direct_route: Option<DirectRoute>,
+    client: ServerClient,
     ca_certificate: Option<String>,
     cookies: Cookies,
     has_caller_placeholder: bool,
@@ -78,10 +84,12 @@ impl HttpTarget {
         } else {
             None
         };
+        let client = ServerClient::new(ClientRoute::new(&url, ca_certificate.as_deref(), false));
         if direct_route.is_none() {
             // Created here to detect errors early. A direct route hardly ever needs the general client, which loads
             // all certificates that the machine trusts.
-            for_mcp_server(&url, ca_certificate.as_deref(), None)
+            client
+                .client()
                 .map_err(|cause| TransportFailure::NotSent(connection_failure(cause)))?;
         }
         // A compressing proxy would hold back the events of a stream.
@@ -104,6 +112,7 @@ impl HttpTarget {
             bearer,
             has_login: OnceCell::new(),
             direct_route,
+            client,
             addresses: None,
             _watching: None,
         })
@@ -207,6 +216,37 @@ impl HttpTarget {
         headers: &[Header<'_>],
         body: &str,
     ) -> Result<Response, SendError> {
+        let token = self.token();
+        let response = self.send_once(at, caller, method.clone(), headers, body).await?;
+        if self.has_new_token(response.status(), token).await {
+            drop(response);
+            return boxed(|| self.send_once(at, caller, method, headers, body)).await;
+        }
+        Ok(response)
+    }
+
+    /// Whether the server has rejected this token, and there is another one now. It has not processed such a request.
+    async fn has_new_token(&self, status: StatusCode, sent: Option<HeaderValue>) -> bool {
+        match &self.bearer {
+            Some(bearer) if status == StatusCode::UNAUTHORIZED => {
+                boxed(|| bearer.renewed(sent.as_ref(), Deadline::within(RENEWAL_TIMEOUT))).await
+            }
+            _ => false,
+        }
+    }
+
+    fn client_at<'a>(&'a self, address: Option<&'a Arc<ServerAddress>>) -> &'a ServerClient {
+        address.map_or(&self.client, |address| &address.client)
+    }
+
+    async fn send_once(
+        &self,
+        at: Option<&Arc<ServerAddress>>,
+        caller: Option<&CallerHeaders>,
+        method: Method,
+        headers: &[Header<'_>],
+        body: &str,
+    ) -> Result<Response, SendError> {
         let address = at.cloned().or_else(|| self.primary());
         let Some(direct_route) = &self.direct_route else {
             let hop = RedirectHop::first(method, self.url.clone(), body);
@@ -218,7 +258,12 @@ impl HttpTarget {
         let connections = address
             .as_ref()
             .map_or(&direct_route.connections, |address| &address.connections);
-        let response = connections.send(write_head, body.as_bytes()).await?;
+        let mut response = connections.send(write_head, body.as_bytes()).await?;
+        if response.head().values("keep-alive").next().is_none() {
+            let client = self.client_at(address.as_ref());
+            client.probe();
+            response.idle_limit = client.idle_limit();
+        }
         let response = Response::decoded(response).map_err(SendError::Broken)?;
         if response.header("set-cookie").is_some() {
             self.keep_cookies(&response.headers(), &self.url, caller, address.as_ref());
@@ -280,13 +325,16 @@ impl HttpTarget {
         headers: &[Header<'_>],
         body: &str,
     ) -> Result<reqwest::Response, SendError> {
-        self.follow(
-            self.primary(),
-            caller,
-            RedirectHop::first(method, url, body),
-            headers,
-        )
-        .await
+        let send = || {
+            let hop = RedirectHop::first(method.clone(), url.clone(), body);
+            self.follow(self.primary(), caller, hop, headers)
+        };
+        let token = self.token();
+        let response = send().await?;
+        if self.has_new_token(response.status(), token).await {
+            return boxed(send).await;
+        }
+        Ok(response)
     }
 
     /// Sends a request with the general client, and follows its redirects.
@@ -329,11 +377,10 @@ impl HttpTarget {
         hop: &RedirectHop<'_>,
         headers: &[Header<'_>],
     ) -> Result<reqwest::Response, SendError> {
-        let client = match address {
-            Some(address) => address.client(&self.url, self.ca_certificate.as_deref()),
-            None => for_mcp_server(&self.url, self.ca_certificate.as_deref(), None),
-        };
-        let client = client.map_err(SendError::NotConnected)?;
+        let client = self
+            .client_at(address)
+            .client()
+            .map_err(SendError::NotConnected)?;
         let mut common = self.common_headers(&hop.url, caller).into_owned();
         common.extend(self.token().map(|token| (AUTHORIZATION, token)));
         let request = client
@@ -351,6 +398,7 @@ impl HttpTarget {
                 SendError::Broken(words)
             }
         })?;
+        self.client_at(address).note(&response);
         self.keep_cookies(response.headers(), response.url(), caller, address);
         let response = content_coding::decode(response).map_err(SendError::Broken)?;
         if self.may_want_login(response.status()) {

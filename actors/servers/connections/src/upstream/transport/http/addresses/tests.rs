@@ -171,8 +171,8 @@ async fn a_new_address_of_the_name_gets_calls() {
 async fn the_general_client_connects_to_the_chosen_address() {
     let pair = Pair::start().await;
     for number in 0..2 {
-        let address = ServerAddress::new(ip(number), &pair.url).unwrap();
-        let client = address.client(&pair.url, None).unwrap();
+        let address = ServerAddress::new(ip(number), &pair.url, None).unwrap();
+        let client = address.client.client().unwrap();
         let response = client.post(pair.url.clone()).send().await.unwrap();
         assert_eq!(response.text().await.unwrap(), number.to_string());
     }

@@ -2,7 +2,6 @@
 
 use std::mem::MaybeUninit;
 use std::ops::Range;
-use std::time::Duration;
 
 use bytes::{Buf, Bytes, BytesMut};
 use http::StatusCode;
@@ -68,17 +67,6 @@ impl ResponseHead {
             .values(name)
             .flat_map(|value| value.split(|byte| *byte == b','));
         items.map(<[u8]>::trim_ascii)
-    }
-
-    /// How long the server keeps an idle connection, if `Keep-Alive` says so.
-    pub fn idle_limit(&self) -> Option<Duration> {
-        self.items("keep-alive").find_map(|item| {
-            let (name, value) = str::from_utf8(item).ok()?.split_once('=')?;
-            let seconds = value.trim_matches([' ', '"']).parse().ok()?;
-            name.trim()
-                .eq_ignore_ascii_case("timeout")
-                .then(|| Duration::from_secs(seconds))
-        })
     }
 
     /// Takes a head from the input, and returns what follows it: [`BodyState::Head`] while the final head is incomplete.

@@ -244,7 +244,7 @@ async fn idle_connections_are_closed_after_a_while() {
     assert_eq!(server.idle(), 1);
     // Not before: a paused clock jumps to the next timeout while a response is on its way.
     tokio::time::pause();
-    sleep(IDLE_TIMEOUT + 2 * SWEEP_INTERVAL).await;
+    sleep(IDLE_LIMIT_UNKNOWN + 2 * SWEEP_INTERVAL).await;
     tokio::time::resume();
     assert_eq!(server.idle(), 0);
     server.closed(1).await;
@@ -253,12 +253,12 @@ async fn idle_connections_are_closed_after_a_while() {
 #[tokio::test]
 async fn no_connection_is_reused_near_the_servers_idle_limit() {
     for (header, reused_for_ms) in [
-        ("x: y", 4_000),
+        ("x: y", 1_500),
         ("Keep-Alive: max=100, Timeout=5", 3_000),
         ("keep-alive: timeout=20", 18_000),
-        ("keep-alive: timeout=9000", 50_000),
+        ("keep-alive: timeout=9000", 47_000),
         ("keep-alive: timeout=1", 0),
-        ("keep-alive: timeout=soon", 4_000),
+        ("keep-alive: timeout=soon", 1_500),
     ] {
         let (connections, listener) = pool_with_listener().await;
         let head = format!("HTTP/1.1 202 Accepted\r\n{header}\r\ncontent-length: 0\r\n\r\n");

@@ -1,1 +1,0 @@
-import{Hi as e,Ri as r,si as n}from"./index-XfmG-xpq.js";import{t}from"./PageFrame-BKMyImRu.js";import{t as i}from"./KeyList-COSm9EqQ.js";function a(a){n(`19bzorp`,n=>{r(()=>{e.title=`My API keys and clients · Troupe`})}),t(a,{title:`My API keys and clients`,children:(e,r)=>{i(e,{})},$$slots:{default:!0}})}export{a as default};

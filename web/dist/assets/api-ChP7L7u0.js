@@ -1,1 +1,0 @@
-import{Pn as e,Tr as t,hr as n,yr as r}from"./index-XfmG-xpq.js";var i=500,a={list:(e,t)=>n(`/virtual`,{search:e,limit:i},t),detail:(e,t)=>n(r`/virtual/${e}`,void 0,t)},o=t=>e.addressOf(t.path),s=e=>t(`/connect`,{virtual:e});export{o as n,a as r,s as t};
