@@ -1,4 +1,4 @@
-//! Bounds that all callers share. The last part of each is kept for those who hold little: whoever asks for more must leave a tenth of
+//! Bounds that all callers share. The last part of each is kept for those who hold little: a caller who asks for more must leave a tenth of
 //! what they hold already. So one person alone gets ten elevenths, and the largest holder is the first to be refused. This is the dynamic
 //! threshold of Choudhury and Hahne (IEEE/ACM Transactions on Networking 6, 1998).
 
@@ -24,9 +24,9 @@ pub fn admits(limit: usize, used: usize, wanted: usize, held: impl FnOnce() -> u
 
 /// Who holds a share: a person with all of their keys and windows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub struct Holder(u64);
+pub struct BudgetHolder(u64);
 
-impl Holder {
+impl BudgetHolder {
     /// Troupe itself and all callers without credentials are one holder.
     pub fn of(principal: Option<&Principal>) -> Self {
         Self::named(principal.map(Principal::identity))
@@ -53,11 +53,11 @@ struct BudgetState {
 pub(crate) struct BudgetUsage {
     pub limit: usize,
     pub used: usize,
-    held: FastMap<Holder, usize>,
+    held: FastMap<BudgetHolder, usize>,
 }
 
 impl BudgetUsage {
-    pub fn held_by(&self, holder: Holder) -> usize {
+    pub fn held_by(&self, holder: BudgetHolder) -> usize {
         self.held.get(&holder).copied().unwrap_or_default()
     }
 
@@ -88,8 +88,8 @@ impl SharedBudget {
     }
 
     /// An empty share.
-    pub fn share(&self, holder: Holder) -> Share {
-        Share {
+    pub fn share(&self, holder: BudgetHolder) -> BudgetShare {
+        BudgetShare {
             budget: self.clone(),
             holder,
             amount: 0,
@@ -104,13 +104,13 @@ impl SharedBudget {
 
 /// The part of a budget that one piece of work uses, until it is dropped.
 #[derive(Debug)]
-pub struct Share {
+pub struct BudgetShare {
     budget: SharedBudget,
-    pub(crate) holder: Holder,
+    pub(crate) holder: BudgetHolder,
     amount: usize,
 }
 
-impl Share {
+impl BudgetShare {
     pub(crate) fn amount(&self) -> usize {
         self.amount
     }
@@ -156,7 +156,7 @@ impl Share {
     }
 }
 
-impl Drop for Share {
+impl Drop for BudgetShare {
     fn drop(&mut self) {
         self.shrink_to(0);
     }
@@ -166,9 +166,9 @@ impl Drop for Share {
 mod tests {
     use super::*;
 
-    fn take_all(budget: &SharedBudget, person: &str) -> Vec<Share> {
+    fn take_all(budget: &SharedBudget, person: &str) -> Vec<BudgetShare> {
         let take = || {
-            let mut share = budget.share(Holder::named(person));
+            let mut share = budget.share(BudgetHolder::named(person));
             share.try_grow_to(1).then_some(share)
         };
         std::iter::from_fn(take).collect()
@@ -187,7 +187,7 @@ mod tests {
     #[test]
     fn one_person_gets_all_of_a_small_limit_and_one_piece_of_work_all_of_any() {
         assert_eq!(take_all(&SharedBudget::new(10), "ada").len(), 10);
-        let mut share = SharedBudget::new(1_000).share(Holder::named("ada"));
+        let mut share = SharedBudget::new(1_000).share(BudgetHolder::named("ada"));
         assert!(share.try_grow_to(990) && share.try_grow_to(1_000) && !share.try_grow_to(1_001));
     }
 }

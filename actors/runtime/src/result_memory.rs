@@ -1,7 +1,7 @@
 //! The memory of the results of servers. A large result counts from its first bytes until its receiver has it.
 //!
-//! Whoever reads a result has a [`ResultMeter`]. Whoever passes results on collects their shares in [`HeldResults`], while the work that
-//! reads them runs in its task. The budget is one for the process, as the memory is.
+//! A transport counts a result with a [`ResultMeter`]. A handler that passes results on collects their shares in [`HeldResults`], while the
+//! work that reads them runs in its task. The budget is one for the process, as the memory is.
 
 use std::cell::RefCell;
 use std::future::poll_fn;
@@ -9,7 +9,7 @@ use std::pin::Pin;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use crate::fair_share::{Holder, Share, SharedBudget};
+use crate::fair_share::{BudgetHolder, BudgetShare, SharedBudget};
 
 /// A result up to this size always passes: it fits into the buffers of its connections.
 pub const SMALL_RESULT_BYTES: usize = 64 * 1024;
@@ -21,7 +21,7 @@ const LARGEST_MESSAGES: usize = 13;
 static BUDGET: LazyLock<SharedBudget> = LazyLock::new(|| SharedBudget::new(MEMORY_BYTES_DEFAULT / 8));
 
 tokio::task_local! {
-    static HELD: RefCell<Vec<Share>>;
+    static HELD: RefCell<Vec<BudgetShare>>;
 }
 
 /// Sizes the budget by the memory of the node's container or machine, and by the largest message.
@@ -49,14 +49,14 @@ pub struct ResultDropped;
 ///
 /// # Errors
 /// When there is no room.
-pub fn take_share(holder: Holder, bytes: usize) -> Result<Share, ResultDropped> {
+pub fn take_share(holder: BudgetHolder, bytes: usize) -> Result<BudgetShare, ResultDropped> {
     let mut share = BUDGET.share(holder);
     grow_at_once(&mut share, bytes)?;
     Ok(share)
 }
 
 /// Only a large holder loses a result. The others may overdraw the budget by half.
-fn grow_at_once(share: &mut Share, bytes: usize) -> Result<(), ResultDropped> {
+fn grow_at_once(share: &mut BudgetShare, bytes: usize) -> Result<(), ResultDropped> {
     let holder = share.holder;
     let has_room = share.grow_if(bytes, |usage, is_admitted| {
         let holds_little = || 2 * usage.held_by(holder) < usage.largest_holding();
@@ -66,7 +66,7 @@ fn grow_at_once(share: &mut Share, bytes: usize) -> Result<(), ResultDropped> {
 }
 
 /// Whether there is room for such a result. If not, waits until there may be, but no longer than `patience`.
-pub async fn has_room(holder: Holder, bytes: usize, patience: Duration) -> bool {
+pub async fn has_room(holder: BudgetHolder, bytes: usize, patience: Duration) -> bool {
     let released = BUDGET.released();
     let mut has_room = false;
     BUDGET.share(holder).grow_if(bytes, |_, is_admitted| {
@@ -80,22 +80,22 @@ pub async fn has_room(holder: Holder, bytes: usize, patience: Duration) -> bool 
 }
 
 /// Counts a share until the results of this task are passed on.
-pub fn hold(share: Share) {
+pub fn hold(share: BudgetShare) {
     // Without a collector, the result was counted while it arrived.
     let _ = HELD.try_with(|held| held.borrow_mut().push(share));
 }
 
 /// Counts one result while it arrives.
 pub struct ResultMeter<'a> {
-    holder: &'a (dyn Fn() -> Holder + Sync),
+    holder: &'a (dyn Fn() -> BudgetHolder + Sync),
     /// Whether the rest can stay unread without blocking other calls.
     can_wait: bool,
-    share: Option<Share>,
+    share: Option<BudgetShare>,
 }
 
 impl<'a> ResultMeter<'a> {
     /// The holder is asked only for a large result.
-    pub fn new(holder: &'a (dyn Fn() -> Holder + Sync), can_wait: bool) -> Self {
+    pub fn new(holder: &'a (dyn Fn() -> BudgetHolder + Sync), can_wait: bool) -> Self {
         Self {
             holder,
             can_wait,
@@ -108,7 +108,12 @@ impl<'a> ResultMeter<'a> {
     /// # Errors
     /// When there is no room, and the result cannot wait.
     pub async fn grow_to(&mut self, bytes: usize, bytes_max: usize) -> Result<(), ResultDropped> {
-        if bytes <= self.share.as_ref().map_or(SMALL_RESULT_BYTES, Share::amount) {
+        if bytes
+            <= self
+                .share
+                .as_ref()
+                .map_or(SMALL_RESULT_BYTES, BudgetShare::amount)
+        {
             return Ok(());
         }
         let share = self.share.get_or_insert_with(|| BUDGET.share((self.holder)()));
@@ -134,7 +139,7 @@ impl<'a> ResultMeter<'a> {
     }
 }
 
-async fn wait_for(share: &mut Share, bytes: usize) {
+async fn wait_for(share: &mut BudgetShare, bytes: usize) {
     loop {
         let released = BUDGET.released();
         if share.try_grow_to(bytes) {
@@ -146,7 +151,7 @@ async fn wait_for(share: &mut Share, bytes: usize) {
 
 /// The shares of results that are not yet passed on. Dropping this frees them.
 #[derive(Debug, Default)]
-pub struct HeldResults(Vec<Share>);
+pub struct HeldResults(Vec<BudgetShare>);
 
 impl HeldResults {
     pub fn is_empty(&self) -> bool {
@@ -190,7 +195,7 @@ mod tests {
     }
 
     async fn read(person: &str, can_wait: bool) -> Result<HeldResults, ResultDropped> {
-        let holder = || Holder::named(person);
+        let holder = || BudgetHolder::named(person);
         let reading = async {
             let mut meter = ResultMeter::new(&holder, can_wait);
             for megabytes in 1..=5 {

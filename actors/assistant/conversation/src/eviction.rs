@@ -15,7 +15,7 @@ use troupe_protocol::id::ConversationId;
 use super::messages::ConversationMessage;
 use super::storage::record::ConversationKind;
 use troupe_runtime::Mailbox;
-use troupe_runtime::fair_share::{Holder, admits};
+use troupe_runtime::fair_share::{BudgetHolder, admits};
 
 /// The idle time of a saved conversation: its user is likely to go on.
 const SAVED_IDLE: Duration = Duration::from_secs(300);
@@ -83,7 +83,7 @@ impl Drop for RequestInFlight {
 pub struct AwakeActor {
     pub mailbox: Mailbox<ConversationMessage>,
     pub activity: Arc<ActorActivity>,
-    pub owner: Holder,
+    pub owner: BudgetHolder,
 }
 
 /// The actors that this node runs.
@@ -112,7 +112,7 @@ impl AwakeActors {
     }
 
     /// Whether a further conversation of this owner may begin to work.
-    pub fn admits_work(&self, owner: Holder, at_work_max: usize) -> bool {
+    pub fn admits_work(&self, owner: BudgetHolder, at_work_max: usize) -> bool {
         // Most actors are idle, so they are looked at only when their number alone would not do.
         if admits(at_work_max, self.len(), 1, || self.len()) {
             return true;
@@ -167,7 +167,7 @@ mod tests {
             let actor = AwakeActor {
                 mailbox: Mailbox::new(&system, path, 4),
                 activity: ActorActivity::new(idle_time(*kind), Instant::now()),
-                owner: Holder::named("ada"),
+                owner: BudgetHolder::named("ada"),
             };
             actors.insert(id(number), actor);
         }
@@ -177,7 +177,7 @@ mod tests {
     #[tokio::test]
     async fn one_owner_leaves_room_for_the_conversations_of_others() {
         let actors = awake(&[ConversationKind::Saved; 110]);
-        let [ada, bob] = ["ada", "bob"].map(Holder::named);
+        let [ada, bob] = ["ada", "bob"].map(BudgetHolder::named);
         let mut requests = Vec::new();
         while actors.admits_work(ada, 110) {
             requests.push(

@@ -7,14 +7,14 @@ use serde_json::json;
 use troupe_protocol::jsonrpc::Message;
 use troupe_protocol::mcp::method;
 use troupe_runtime::Deadline;
-use troupe_runtime::fair_share::Holder;
+use troupe_runtime::fair_share::BudgetHolder;
 
 use crate::caller_name::CallerHeaders;
 
 /// The calls in flight to a server, by their IDs.
 pub trait ProgressReceiver: Send + Sync {
     /// Whose share of the memory the result of a call uses.
-    fn holder_of(&self, id: u64) -> Holder;
+    fn holder_of(&self, id: u64) -> BudgetHolder;
 
     /// Restarts the timeout of a call.
     fn restart_timeout(&self, id: u64);
@@ -69,9 +69,9 @@ impl LocalCall {
     }
 
     /// Whose share of the memory the result uses.
-    pub fn holder(&self) -> Holder {
+    pub fn holder(&self) -> BudgetHolder {
         let of_table = self.reports_to.as_ref().map(|(table, id)| table.holder_of(*id));
-        of_table.unwrap_or_else(|| Holder::of(None))
+        of_table.unwrap_or_else(|| BudgetHolder::of(None))
     }
 
     /// The longest time until the call times out, if it makes no progress.

@@ -12,7 +12,7 @@ use http_body::Body as _;
 use tokio::time::timeout;
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::{Code, innermost};
-use troupe_runtime::fair_share::{Holder, Share, SharedBudget};
+use troupe_runtime::fair_share::{BudgetHolder, BudgetShare, SharedBudget};
 
 use super::caller::Caller;
 use super::problem::{ApiError, ApiResult};
@@ -49,7 +49,7 @@ pub struct BodyLimits<'a> {
 #[derive(Debug, Clone)]
 pub struct WholeBody {
     bytes: Bytes,
-    _held: Option<Arc<Share>>,
+    _held: Option<Arc<BudgetShare>>,
 }
 
 impl WholeBody {
@@ -95,7 +95,7 @@ pub async fn read_body_of(
     let waits_for_permission = headers.contains_key(header::EXPECT);
     let mut chunks = body.into_data_stream();
     let mut bytes = BodyBuffer::Nothing;
-    let mut held: Option<Share> = None;
+    let mut held: Option<BudgetShare> = None;
     let is_announced_too_large = announced.is_some_and(|length| length > limits.bytes_max as u64);
     let reading = async {
         if is_announced_too_large {
@@ -107,7 +107,7 @@ pub async fn read_body_of(
                 return Err(too_large(None, limits));
             }
             let length = bytes.len() + chunk.len();
-            let new_share = || limits.budget.share(Holder::of(sender));
+            let new_share = || limits.budget.share(BudgetHolder::of(sender));
             if length > STRANGERS_BYTES_MAX && !held.get_or_insert_with(new_share).try_grow_to(length) {
                 let detail = "the node has reached its memory limit for request bodies; retry";
                 return Err(ApiError::new(Code::TooManyRequests, detail));

@@ -7,7 +7,7 @@ use crate::eviction::AwakeActors;
 use troupe_protocol::conversation::ConversationEvent;
 use troupe_protocol::error::Code;
 use troupe_protocol::id::ConversationId;
-use troupe_runtime::fair_share::Holder;
+use troupe_runtime::fair_share::BudgetHolder;
 use troupe_runtime::{
     AskError, ChildSpec, Deadline, Mailbox, Message, Reply, RestartPolicy, SendError, StartChildError,
 };
@@ -188,7 +188,7 @@ impl LocalActors<'_> {
             return Ok((actor.mailbox.clone(), actor.activity.request()));
         }
         let record = self.conversations.shared.record(id);
-        let owner = Holder::named(record.as_ref().map(|record| &record.owner));
+        let owner = BudgetHolder::named(record.as_ref().map(|record| &record.owner));
         admit(&awake, owner)?;
         if awake.len() >= active_max
             && let Some(actor) = awake.take_longest_idle()

@@ -31,7 +31,7 @@ use troupe_protocol::mcp::{LogLevel, Profile};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::{CallId, CallInFlight};
-use troupe_runtime::fair_share::{self, Share};
+use troupe_runtime::fair_share::{self, BudgetShare};
 use troupe_runtime::{clock, result_memory};
 
 use crate::upstream::failure::TransportFailure;
@@ -131,7 +131,7 @@ struct CallEntry {
     answer: Option<AwaitedCall>,
     is_answered: bool,
     /// The memory of a large result, until the caller's task takes it over.
-    result_share: Option<Share>,
+    result_share: Option<BudgetShare>,
 }
 
 /// A call that was passed to a connection.

@@ -21,7 +21,7 @@ use troupe_protocol::{
     server::Audience,
 };
 use troupe_runtime::Ticker;
-use troupe_runtime::fair_share::Share;
+use troupe_runtime::fair_share::BudgetShare;
 
 use super::{approvals, documents, lagged, shown, text_of};
 use crate::live_channels::EventText;
@@ -78,11 +78,11 @@ struct Client {
     caller: Caller,
     topics: StreamMap<String, Events>,
     heard: Instant,
-    _place: Share,
+    _place: BudgetShare,
 }
 
 impl Client {
-    fn new(state: ApiState, caller: Caller, place: Share) -> Self {
+    fn new(state: ApiState, caller: Caller, place: BudgetShare) -> Self {
         Self {
             state,
             caller,

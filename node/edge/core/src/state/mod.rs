@@ -37,7 +37,7 @@ use troupe_store::StoreError;
 use crate::Caller;
 use crate::address::NodeAddress;
 use crate::audited::AuditScope;
-use troupe_runtime::fair_share::{Holder, Share, SharedBudget};
+use troupe_runtime::fair_share::{BudgetHolder, BudgetShare, SharedBudget};
 
 use crate::body::BODIES_BYTES_MAX;
 use crate::certificates::CertificateStore;
@@ -265,8 +265,8 @@ impl EdgeState {
     }
 
     /// Reserves a place for a live client, if one is free for this person.
-    pub fn enter_live(&self, principal: &Principal) -> Option<Share> {
-        let mut place = self.live_clients.share(Holder::of(Some(principal)));
+    pub fn enter_live(&self, principal: &Principal) -> Option<BudgetShare> {
+        let mut place = self.live_clients.share(BudgetHolder::of(Some(principal)));
         place.try_grow_to(1).then_some(place)
     }
 

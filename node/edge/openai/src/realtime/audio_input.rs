@@ -16,7 +16,7 @@ use troupe_protocol::{
     error::Code,
     openai::realtime::session::{SAMPLE_RATE_HZ, TurnDetection},
 };
-use troupe_runtime::fair_share::Share;
+use troupe_runtime::fair_share::BudgetShare;
 
 use crate::error::{HandlerResult, OpenAiRefusal};
 
@@ -44,12 +44,12 @@ pub struct AudioInput {
     unjudged: Vec<f32>,
     resampler: Resampler,
     /// This client's part of the budget for audio.
-    held: Share,
+    held: BudgetShare,
 }
 
 impl AudioInput {
     /// An input without audio.
-    pub fn new(speech: Speech, held: Share) -> HandlerResult<Self> {
+    pub fn new(speech: Speech, held: BudgetShare) -> HandlerResult<Self> {
         Ok(Self {
             speech,
             listener: UtteranceDetector::default(),
@@ -169,7 +169,7 @@ impl AudioInput {
 }
 
 /// Reserves memory for this much audio in the budget of all clients.
-pub fn hold(held: &mut Share, samples: usize) -> HandlerResult<()> {
+pub fn hold(held: &mut BudgetShare, samples: usize) -> HandlerResult<()> {
     if held.try_grow_to(samples * size_of::<f32>()) {
         Ok(())
     } else {

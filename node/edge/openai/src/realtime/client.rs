@@ -23,7 +23,7 @@ use troupe_protocol::{
     trace::Outcome,
 };
 use troupe_runtime::Ticker;
-use troupe_runtime::fair_share::{Holder, Share};
+use troupe_runtime::fair_share::{BudgetHolder, BudgetShare};
 use troupe_runtime::trace::new_correlation_id;
 
 use self::responding::{RunningResponse, next_of};
@@ -63,7 +63,7 @@ pub struct RealtimeClient {
     is_answer_cut: bool,
     /// When the client last sent something.
     heard: Instant,
-    _place: Share,
+    _place: BudgetShare,
 }
 
 /// A recording of speech.
@@ -94,7 +94,7 @@ type CloseReason = Option<(u16, &'static str)>;
 
 impl RealtimeClient {
     /// A client without input.
-    pub fn new(state: OpenAiState, caller: Caller, model: String, place: Share) -> Self {
+    pub fn new(state: OpenAiState, caller: Caller, model: String, place: BudgetShare) -> Self {
         let voice = state.speech.speaks();
         let mute = (voice.state != ModelState::Ready).then(|| missing_model_text(voice.detail, &caller));
         Self {
@@ -285,7 +285,7 @@ impl RealtimeClient {
                     .state
                     .budgets
                     .sound
-                    .share(Holder::of(Some(&self.caller.principal)));
+                    .share(BudgetHolder::of(Some(&self.caller.principal)));
                 Ok(none.insert(AudioInput::new(speech, held)?))
             }
         }
@@ -361,7 +361,7 @@ impl RealtimeClient {
             .state
             .budgets
             .sound
-            .share(Holder::of(Some(&self.caller.principal)));
+            .share(BudgetHolder::of(Some(&self.caller.principal)));
         hold(&mut held, sound.samples.len())?;
         let events = self.talk.add_sound(item_id.clone())?;
         let state = self.state.clone();

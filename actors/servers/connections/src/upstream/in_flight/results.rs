@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use troupe_protocol::jsonrpc::RawReply;
-use troupe_runtime::fair_share::Holder;
+use troupe_runtime::fair_share::BudgetHolder;
 use troupe_runtime::result_memory::{self, SMALL_RESULT_BYTES};
 
 use super::{CallEntry, CallTable};
@@ -21,7 +21,7 @@ impl CallEntry {
         };
         let bytes = text.get().len();
         if bytes > SMALL_RESULT_BYTES {
-            match result_memory::take_share(Holder::of(self.call.principal.as_deref()), bytes) {
+            match result_memory::take_share(BudgetHolder::of(self.call.principal.as_deref()), bytes) {
                 Ok(share) => self.result_share = Some(share),
                 Err(dropped) => *answer = Err(dropped.into()),
             }
@@ -30,8 +30,8 @@ impl CallEntry {
 }
 
 impl CallTable {
-    pub fn holder_of(&self, id: u64) -> Holder {
-        Holder::of(self.principal_of(id).as_deref())
+    pub fn holder_of(&self, id: u64) -> BudgetHolder {
+        BudgetHolder::of(self.principal_of(id).as_deref())
     }
 
     /// Waits until a message of this size has room, unless other people would wait too.
@@ -42,7 +42,7 @@ impl CallTable {
         {}
     }
 
-    fn only_holder(&self) -> Option<Holder> {
+    fn only_holder(&self) -> Option<BudgetHolder> {
         let entries = self.entries.lock();
         let mut callers = entries
             .values()
@@ -51,6 +51,6 @@ impl CallTable {
         let identity = first.identity();
         callers
             .all(|caller| caller.has_identity(&identity))
-            .then(|| Holder::of(Some(first)))
+            .then(|| BudgetHolder::of(Some(first)))
     }
 }

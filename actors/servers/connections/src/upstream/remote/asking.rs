@@ -16,7 +16,7 @@ use troupe_protocol::cluster::Address;
 use troupe_protocol::failure::Failure;
 use troupe_protocol::wire::AsJson;
 use troupe_runtime::Deadline;
-use troupe_runtime::fair_share::Holder;
+use troupe_runtime::fair_share::BudgetHolder;
 use troupe_runtime::result_memory::ResultMeter;
 
 impl RemoteServer {
@@ -47,7 +47,12 @@ impl RemoteServer {
         let stream = self.cluster.stream(address, &question, deadline);
         let mut stream = stream.map_err(trouble)?;
         let mut text = String::new();
-        let holder = || relay.map_or_else(|| Holder::of(None), |relay| relay.calls.holder_of(relay.call));
+        let holder = || {
+            relay.map_or_else(
+                || BudgetHolder::of(None),
+                |relay| relay.calls.holder_of(relay.call),
+            )
+        };
         // Pieces that wait would fill this node's memory all the same.
         let mut meter = ResultMeter::new(&holder, false);
         loop {

@@ -12,7 +12,7 @@ use troupe_protocol::failure::Failure;
 use troupe_protocol::jsonrpc::{self, Message, RawReply, edit};
 use troupe_protocol::mcp::method;
 use troupe_runtime::Deadline;
-use troupe_runtime::fair_share::Holder;
+use troupe_runtime::fair_share::BudgetHolder;
 
 use crate::upstream::failure::TransportFailure;
 use crate::upstream::in_flight::options::CallOptions;
@@ -151,7 +151,7 @@ fn refused(code: i64, message: &str, data: Option<&str>) -> RawReply {
 }
 
 impl ProgressReceiver for CallTable {
-    fn holder_of(&self, id: u64) -> Holder {
+    fn holder_of(&self, id: u64) -> BudgetHolder {
         Self::holder_of(self, id)
     }
 

@@ -6,7 +6,7 @@ use futures::TryStreamExt;
 use reqwest::header::{HeaderMap, HeaderValue, WWW_AUTHENTICATE};
 use troupe_protocol::media_type;
 use troupe_protocol::retry::retry_after;
-use troupe_runtime::fair_share::Holder;
+use troupe_runtime::fair_share::BudgetHolder;
 use troupe_runtime::result_memory::ResultMeter;
 use url::Url;
 
@@ -65,14 +65,14 @@ pub(super) fn asks_for_token(headers: &HeaderMap) -> bool {
 
 /// Reads the whole body, up to a maximum size.
 pub(super) async fn whole(response: Response, bytes_max: usize) -> Result<Vec<u8>, TransportFailure> {
-    whole_of(response, bytes_max, &|| Holder::of(None)).await
+    whole_of(response, bytes_max, &|| BudgetHolder::of(None)).await
 }
 
 /// As [`whole`], for the result of a call of this holder.
 pub(super) async fn whole_of(
     mut response: Response,
     bytes_max: usize,
-    holder: &(dyn Fn() -> Holder + Sync),
+    holder: &(dyn Fn() -> BudgetHolder + Sync),
 ) -> Result<Vec<u8>, TransportFailure> {
     let mut meter = ResultMeter::new(holder, response.can_wait());
     let expected = response.bytes_expected().unwrap_or_default();
