@@ -118,7 +118,7 @@ test("a node is drained, undrained and removed after typing its name", async () 
   const state = async () => (await members()).find(({ name }) => name === "beta")?.state;
   await confirmed(page, "Drain");
   await eventually("beta draining", 60_000, async () => (await state()) === "draining");
-  await page.getByRole("row").filter({ hasText: "beta" }).getByText("draining").waitFor();
+  await page.getByRole("row").filter({ hasText: "beta" }).getByText("drained").waitFor();
   await confirmed(page, "Undrain");
   await eventually("beta up", 60_000, async () => (await state()) === "up");
   await confirmed(page, "Remove");

@@ -52,7 +52,7 @@ test("the supervision tree shows every family, and leads to an actor", async () 
   assert.ok(items.length > 10, `only ${items.length} actors`);
   await screenshot(page, "console-supervision");
   await tree.getByRole("link", { name: "time", exact: true }).click();
-  await page.waitForURL(/\/console\/actors\/\d+/);
+  await page.waitForURL(/\/console\/actors\/node%2Fupstreams%2Ftime/);
   await page.getByRole("region", { name: "Latest messages" }).waitFor();
   await screenshot(page, "console-actor");
   assertNoComplaints(page, "tree and actor");

@@ -183,7 +183,7 @@ test("a killed node is reported with the numbers of the call records, and its pa
   await page.getByRole("region", { name: "Call", exact: true }).getByText(`The call lost its connection to ${name}, and was repeated`).waitFor();
   await assertAccessibleOnAllScreens(page, "repeated-call");
   await lostPage.waitForURL((url) => others.some(({ base }) => url.href === `${base}/#/console/calls?server=crm`));
-  await lostPage.getByText("the call was repeated").waitFor();
+  await lostPage.getByText("and was repeated").waitFor();
 
   await assert.rejects(others[0].cli("node", "drill", others[1].name, "--confirm", others[1].name), ({ stdout, stderr }) => /no majority/.test(stdout + stderr));
   await assertSameHistory(others);
