@@ -61,7 +61,7 @@ pub(crate) struct RouterActor {
     embed_again: bool,
     /// Limits the number of servers whose tools are read at the same time.
     reads: Arc<Semaphore>,
-    /// The pauses after failed reads. Dropping a sender ends the pause.
+    /// The pauses before reads. Dropping a sender ends the pause.
     read_pauses: BTreeMap<ServerName, oneshot::Sender<()>>,
     read_pacing: ReadPacing,
     waiters: IndexWaiters,
@@ -172,18 +172,13 @@ impl RouterActor {
                     let reads = Arc::clone(&self.reads);
                     let (pause, pause_ended) = oneshot::channel();
                     self.read_pauses.insert(server.clone(), pause);
-                    let now = tokio::time::Instant::now();
-                    let delay = (failures == 0).then(|| self.read_pacing.delay(&server, now));
+                    let delay = match failures.checked_sub(1) {
+                        Some(retries) => READ_BACKOFF.pause(retries, fastrand::f64()),
+                        None => self.read_pacing.delay(&server, tokio::time::Instant::now()),
+                    };
                     work(ctx, "read tools", async move {
-                        if let Some(delay) = delay.filter(|delay| !delay.is_zero()) {
-                            tokio::time::sleep(delay).await;
-                        }
-                        if let Some(retries) = failures.checked_sub(1) {
-                            let _ = tokio::time::timeout(
-                                READ_BACKOFF.pause(retries, fastrand::f64()),
-                                pause_ended,
-                            )
-                            .await;
+                        if !delay.is_zero() {
+                            let _ = tokio::time::timeout(delay, pause_ended).await;
                         }
                         let _turn = reads.acquire_owned().await; // never closed
                         let outcome = servers.tools(&server, Deadline::within(READ_TOOLS_TIMEOUT)).await;
@@ -285,6 +280,7 @@ impl Actor for RouterActor {
             }
             RouterMessage::Checked(server) => {
                 self.read_pauses.remove(&server);
+                self.read_pacing.reset(&server);
                 self.state.tools_changed(&server)
             }
             RouterMessage::Recalled(catalog) => {

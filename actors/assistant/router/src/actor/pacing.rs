@@ -23,6 +23,11 @@ impl ReadPacing {
         *ends_at += INTERVAL;
         (*ends_at - now).saturating_sub(INTERVAL * BURST)
     }
+
+    /// A person waits for the next read.
+    pub fn reset(&mut self, server: &ServerName) {
+        self.0.remove(server);
+    }
 }
 
 #[cfg(test)]
