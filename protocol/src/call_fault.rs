@@ -43,10 +43,10 @@ fn fault_of(code: Code) -> Option<Fault> {
         | ServerNotFound | ServerDisabled | VirtualServerNotFound | CallNotFound | ToolNotFound
         | AccountNeeded | TooManyLongCalls | LongCallNotFound | Unauthenticated | Forbidden | AccessDenied
         | LimitReached | ApprovalRejected | ApprovalNotFound | TooManyApprovals | GuardRefused
-        | ArgumentsInvalid | RecordTooLarge => Some(Fault::Caller),
+        | ArgumentsInvalid | RecordTooLarge | UpstreamOverloaded => Some(Fault::Caller),
         // A held tool and a missing secret fail every caller until an administrator attends to the server.
         NoTransport | HiddenArgumentRequired | OpenApiInvalid | OpenApiUnreachable | GrpcInvalid
-        | UpstreamUnreachable | UpstreamDied | UpstreamTimeout | UpstreamOverloaded | UpstreamProtocol
+        | UpstreamUnreachable | UpstreamDied | UpstreamTimeout | UpstreamProtocol
         | UpstreamError | CommandNotFound | CallCancelled | MessageTooLarge | UpstreamNeedsLogin | CircuitOpen
         | LoginFailed | ConnectionsFull | SecretNotFound | InvalidSecretTemplate | ToolHeld
         | SecretSourceUnavailable | SecretReferenceDenied | ServerStays => Some(Fault::Server),

@@ -52,7 +52,7 @@ pub enum CallRecordOutcome {
 }
 
 impl CallRecordOutcome {
-    /// Whether the call ended without the result that it asked for.
+    /// Whether the call got an error or no response. Refusals and cancellations are no failures.
     pub fn is_failure(self) -> bool {
         matches!(self, Self::ToolError | Self::Lost)
     }

@@ -78,7 +78,7 @@ pub use context::{BeforeRemoval, CutLink};
 pub use dispatcher::{EntityStream, StreamItem};
 pub use error::ClusterError;
 pub use handle::ClusterHandle;
-pub use host::{EntityContext, EntityHost, EntityRequest, PartialSender};
+pub use host::{EntityContext, EntityHost, EntityRequest, NewWork, PartialSender};
 pub use link::ServiceError;
 pub use registered_views::RefreshView;
 pub use rpc::{FINISH_REQUESTS, Rpc};

@@ -12,10 +12,11 @@ use super::admission::IssuedInvitation;
 use super::context::PeerAccess;
 use super::error::ClusterError;
 use super::handle::ClusterHandle;
+use super::host::NewWork;
 use super::link::ServiceError;
 use super::log::{LogError, MemberCommand};
 use super::placement::PlacedCounts;
-use crate::rpc;
+use crate::rpc::{self, Rpc};
 use troupe_runtime::Deadline;
 
 /// How long other nodes may take to say how many placed actors they run.
@@ -89,24 +90,32 @@ impl<'a> ClusterOperations<'a> {
     /// Lets the placed actors of this node finish their running work, before [`hand_over`](Self::hand_over). New work waits for
     /// their next node. Ends at the deadline at the latest.
     pub async fn finish_work(self, deadline: Deadline) {
-        self.cluster.shared.hosts.finish_work(deadline).await;
+        self.cluster.shared.hosts.finish_work(NewWork::Waits, deadline).await;
     }
 
-    /// Lets a member finish its running work, and then has it [hand over](Self::hand_over) its placed actors.
+    /// Lets a member finish its running work, and then has it [hand over](Self::hand_over) its placed actors. It takes new work
+    /// until then, so that one long call holds up no other server.
     pub async fn drain(self, node: NodeId, deadline: Deadline) -> Result<(), ClusterError> {
         if self.state_to_drain(node)? == MemberState::Up {
-            // At least half of the time remains for the hand-over.
-            let within = Deadline::within((deadline.remaining() / 2).min(FINISH_TIMEOUT_MAX));
-            let finished = self.cluster.ask_node(node, rpc::FINISH_WORK, &(), within);
-            if let Err(error) = finished.await {
-                tracing::debug!(%node, %error, "draining a node before all of its running work has finished");
-            }
+            self.wait_for(rpc::AWAIT_WORK, node, deadline).await;
         }
-        self.hand_over(node, deadline).await
+        self.hand_over(node, deadline).await?;
+        if !self.is_down(node) {
+            self.wait_for(rpc::AWAIT_WORK, node, deadline).await;
+        }
+        Ok(())
+    }
+
+    /// Waits until a member has finished something. At least half of the time remains for the next step, which follows either way.
+    async fn wait_for(self, end: Rpc<(), bool>, node: NodeId, deadline: Deadline) {
+        let within = Deadline::within((deadline.remaining() / 2).min(FINISH_TIMEOUT_MAX));
+        if let Err(error) = self.cluster.ask_node(node, end, &(), within).await {
+            tracing::debug!(%node, %error, "going on before a node has finished all of its work");
+        }
     }
 
     /// Has a member hand over its placed actors, and waits until it has, except for servers that
-    /// [stay](Self::check_drained). Calls of stateless servers that take longer than seconds finish on the
+    /// [stay](Self::check_drained). Calls of servers that take longer than seconds finish on the
     /// member afterwards; other running work is aborted.
     ///
     /// # Errors
@@ -270,13 +279,12 @@ impl<'a> ClusterOperations<'a> {
     /// As [`drain`](Self::drain), and when no voter would be left, or too few that are up.
     pub async fn remove(self, node: NodeId, deadline: Deadline) -> Result<(), ClusterError> {
         if !self.is_down(node) {
-            self.drain(node, deadline).await?;
-            self.check_drained(node)?;
-            let within = Deadline::within((deadline.remaining() / 2).min(FINISH_TIMEOUT_MAX));
-            let finished = self.cluster.ask_node(node, rpc::FINISH_REQUESTS, &(), within);
-            if let Err(error) = finished.await {
-                tracing::debug!(%node, %error, "removing a node before all forwarded requests have been answered");
+            if self.state_to_drain(node)? == MemberState::Up {
+                self.wait_for(rpc::FINISH_WORK, node, deadline).await;
             }
+            self.hand_over(node, deadline).await?;
+            self.check_drained(node)?;
+            self.wait_for(rpc::FINISH_REQUESTS, node, deadline).await;
         }
         self.remove_while(|| true, node, deadline).await.map(drop)
     }

@@ -12,8 +12,10 @@ use crate::host::{EntityContext, PlacedCounts, decode, encode};
 use crate::link::ServiceError;
 
 pub(crate) const PLACED_COUNTS: Rpc<(), PlacedCounts> = Rpc::new("placed");
-/// Responds once the placed actors of the node have finished their running work, which precedes a drain.
+/// Responds once the placed actors of the node have finished their running work, while new work waits. It precedes a removal.
 pub(crate) const FINISH_WORK: Rpc<(), bool> = Rpc::new("finish_work");
+/// The same while new work runs, before and after a drain.
+pub(crate) const AWAIT_WORK: Rpc<(), bool> = Rpc::new("await_work");
 /// Responds with `true` once the node has answered all requests that other nodes forwarded, which precedes a removal.
 pub const FINISH_REQUESTS: Rpc<(), bool> = Rpc::new("finish_requests");
 /// Responds once the node has applied this number of log entries.

@@ -25,6 +25,7 @@ use crate::context::{ClusterContext, PeerAccess};
 use crate::dispatcher::{EntityService, ObserveService, RequestHandler};
 use crate::entrance::{self, EntranceDependencies, MembersOnly};
 use crate::handle::ClusterHandle;
+use crate::host::NewWork;
 use crate::identity::{
     ClusterIdentity, EnrolError, IdentityError, JoinSecretSource, JoinString, JoiningNode, NodeRecord,
 };
@@ -372,12 +373,10 @@ fn serve_placed_counts(handle: &ClusterHandle) {
 
 /// Has this node finish its running work when another node is about to drain it.
 fn serve_finish_work(handle: &ClusterHandle) {
-    handle.serve_with(
-        rpc::FINISH_WORK,
-        &handle.shared.to_arc(),
-        |shared, (), context| async move {
-            shared.hosts.finish_work(context.deadline).await;
+    for (rpc, new_work) in [(rpc::FINISH_WORK, NewWork::Waits), (rpc::AWAIT_WORK, NewWork::Runs)] {
+        handle.serve_with(rpc, &handle.shared.to_arc(), move |shared, (), context| async move {
+            shared.hosts.finish_work(new_work, context.deadline).await;
             Ok(true)
-        },
-    );
+        });
+    }
 }

@@ -85,6 +85,38 @@ pub fn hold(share: BudgetShare) {
     let _ = HELD.try_with(|held| held.borrow_mut().push(share));
 }
 
+/// Counts a result that arrives in parts, and cannot wait.
+pub struct GrowingResult {
+    bytes: usize,
+    share: BudgetShare,
+}
+
+impl GrowingResult {
+    pub fn new(holder: BudgetHolder) -> Self {
+        Self {
+            bytes: 0,
+            share: BUDGET.share(holder),
+        }
+    }
+
+    /// # Errors
+    /// When there is no room.
+    pub fn add(&mut self, bytes: usize) -> Result<(), ResultDropped> {
+        self.bytes += bytes;
+        if self.bytes <= SMALL_RESULT_BYTES {
+            return Ok(());
+        }
+        grow_at_once(&mut self.share, self.bytes)
+    }
+
+    /// Counts a large result until the results of this task are passed on.
+    pub fn finish(self) {
+        if self.bytes > SMALL_RESULT_BYTES {
+            hold(self.share);
+        }
+    }
+}
+
 /// Counts one result while it arrives.
 pub struct ResultMeter<'a> {
     holder: &'a (dyn Fn() -> BudgetHolder + Sync),

@@ -447,6 +447,11 @@ async fn calls_beyond_a_servers_limit_are_rejected() {
     .await;
     let refused = mcp_refusal(&node, "echo", 429).await;
     assert_eq!(refused, (1, "T3004".to_owned()));
+    eventually("the record of the refusal", PATIENCE, async || {
+        let records = node.api.get("/api/v1/call-records?outcome=refused").await.ok();
+        (records["items"][0]["code"] == "T3004").then_some(())
+    })
+    .await;
     over.store(true, Ordering::Relaxed);
     for one in hanging {
         one.await.expect("its calls timed out");

@@ -13,6 +13,7 @@ use troupe_protocol::cluster::{Address, EntityKind};
 
 use super::EntityContext;
 use super::EntityHost;
+use super::NewWork;
 use super::OwnershipCheck;
 use super::decode;
 use super::encode;
@@ -46,7 +47,7 @@ pub(crate) trait RawHost: Send + Sync {
         context: EntityContext,
     ) -> BoxFuture<'static, Result<Bytes, ServiceError>>;
     fn settle(&self, epoch: Epoch, owned: OwnershipCheck) -> BoxFuture<'static, ()>;
-    fn finish_work(&self, deadline: Deadline) -> BoxFuture<'static, ()>;
+    fn finish_work(&self, new_work: NewWork, deadline: Deadline) -> BoxFuture<'static, ()>;
     fn count(&self) -> usize;
 }
 
@@ -65,8 +66,8 @@ impl<Host: EntityHost> RawHost for Host {
         EntityHost::settle(self, epoch, owned)
     }
 
-    fn finish_work(&self, deadline: Deadline) -> BoxFuture<'static, ()> {
-        EntityHost::finish_work(self, deadline)
+    fn finish_work(&self, new_work: NewWork, deadline: Deadline) -> BoxFuture<'static, ()> {
+        EntityHost::finish_work(self, new_work, deadline)
     }
 
     fn count(&self) -> usize {
@@ -103,9 +104,9 @@ impl EntityHosts {
     }
 
     /// Has all hosts finish their running work before they hand over their actors.
-    pub async fn finish_work(&self, deadline: Deadline) {
+    pub async fn finish_work(&self, new_work: NewWork, deadline: Deadline) {
         let hosts: Vec<_> = self.by_kind.read().values().cloned().collect();
-        let finishing = hosts.iter().map(|host| host.finish_work(deadline));
+        let finishing = hosts.iter().map(|host| host.finish_work(new_work, deadline));
         futures::future::join_all(finishing).await;
     }
 

@@ -23,6 +23,15 @@ use crate::link::{PartSender, ServiceError};
 use troupe_runtime::Deadline;
 
 pub(crate) use by_kind::EntityHosts;
+
+/// What becomes of new work while a node finishes its running work.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum NewWork {
+    /// It waits for the next owner, because the node is about to stop.
+    Waits,
+    /// The node stays, so it can finish that work later.
+    Runs,
+}
 pub use by_kind::PlacedCounts;
 
 /// A request to a placed actor. Its encoding and that of its response are released, and must not change.
@@ -51,10 +60,9 @@ pub trait EntityHost: Send + Sync + 'static {
     /// must stop within 150 ms.
     fn settle(&self, epoch: Epoch, owned: OwnershipCheck) -> BoxFuture<'static, ()>;
 
-    /// Called before this node hands over all its actors. New work waits for their next owner. Completes when
-    /// the running work is done, or at the deadline. [`settle`](Self::settle) follows, and stops the
-    /// remaining work.
-    fn finish_work(&self, _deadline: Deadline) -> BoxFuture<'static, ()> {
+    /// Called when this node hands over all its actors. Completes when the running work is done, or at the deadline.
+    /// [`settle`](Self::settle) stops the remaining work.
+    fn finish_work(&self, _new_work: NewWork, _deadline: Deadline) -> BoxFuture<'static, ()> {
         Box::pin(async {})
     }
 

@@ -74,7 +74,7 @@ pub fn for_server(
             "a --header or --env that names a usable secret",
         ),
         (
-            Some(Code::NoTransport | Code::OpenApiInvalid | Code::GrpcInvalid | Code::UpstreamOverloaded),
+            Some(Code::NoTransport | Code::OpenApiInvalid | Code::GrpcInvalid),
             ServerKind::Process | ServerKind::Url,
         ) => edit("Edit server", "corrected settings"),
         // The process does not start.
@@ -189,6 +189,10 @@ pub fn for_client(client: &str, code: Option<Code>) -> Remedy {
         Some(Code::LimitReached) => (
             "Raise limit",
             "find the limit with `troupe limit usage`, and raise it with `troupe limit set`",
+        ),
+        Some(Code::UpstreamOverloaded) => (
+            "Review requests",
+            "find the server with `troupe call list --outcome refused`, and raise its --calls-max, or make fewer calls at once",
         ),
         Some(Code::AccessDenied | Code::Forbidden) => (
             "Review access",

@@ -396,6 +396,7 @@ fn describe_cause(code: Code) -> &'static str {
         Code::Forbidden => "the role or the restrictions of the key do not permit the requests",
         Code::AccessDenied => "the access rules do not allow the requests",
         Code::LimitReached => "a limit is used up",
+        Code::UpstreamOverloaded => "a server has as many calls at once as it may",
         Code::GuardRefused => "a guard blocks the requests",
         Code::ToolHeld => "the changed definition of a tool is not accepted yet",
         Code::AccountNeeded => "the personal account is not connected, or its login has expired",

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use troupe_tests::Cluster;
+use serde_json::json;
 use troupe_tests::cluster::SETTLED_WITHIN;
+use troupe_tests::{Cluster, eventually};
 
 use super::caller::{assert_booked, held, is_unknown};
 use super::{BOOK, Office};
@@ -96,4 +97,45 @@ async fn the_call_of_a_disabled_server_is_unknown() {
     let node = &office.cluster.nodes[office.entry];
     node.cli(&["server", "disable", "ledger"]).await.ok();
     ada.wait_state(office.third, &cut, "unknown").await;
+}
+
+#[tokio::test]
+async fn a_drain_that_waits_for_a_call_holds_up_no_other_server() {
+    let cluster = Cluster::start(2).await;
+    let name = Cluster::name(1);
+    let node = &cluster.nodes[0];
+    let plain = concat!(env!("CARGO_MANIFEST_DIR"), "/servers/plain.mjs");
+    let runner = &cluster.nodes[1];
+    for server in ["busy", "other"] {
+        runner.add_server_with(server, &[], &["node".to_owned(), plain.to_owned()]).await;
+        node.cli(&["server", "move", server, &name]).await.ok();
+    }
+    let call = async |server: &str, tool: &str| {
+        let path = format!("/api/v1/servers/{server}/tools/{tool}/call");
+        node.api.post(&path, &json!({})).await.ok()
+    };
+    let drain = async {
+        eventually("the hanging call", SETTLED_WITHIN, async || {
+            let calls = runner.api.get("/api/v1/calls").await.ok();
+            calls.to_string().contains("hang").then_some(())
+        })
+        .await;
+        let other = async {
+            eventually("the drain's wait", SETTLED_WITHIN, async || {
+                runner.log().contains("waiting for the running calls").then_some(())
+            })
+            .await;
+            call("other", "root").await;
+            let status = cluster.status(0).await.to_string();
+            assert!(!status.contains("draining"), "the call has waited for the hand-over: {status}");
+        };
+        let command = ["node", "drain", &name];
+        let (drained, ()) = tokio::join!(node.cli(&command), other);
+        drained.ok();
+        call("other", "root").await;
+    };
+    tokio::select! {
+        answer = call("busy", "hang") => panic!("the drain has ended the call: {answer}"),
+        () = drain => {}
+    }
 }

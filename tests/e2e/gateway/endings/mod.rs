@@ -174,15 +174,19 @@ async fn reject_all(node: &Node) {
 
 /// Calls of a caller that disconnects while the server holds them.
 async fn give_up(node: &Node, upstream: &HttpUpstream) {
-    for _ in 0..TIMES {
-        let before = upstream.traceparents().len();
-        let arrived = eventually("the call at the server", WITHIN, async || {
-            (upstream.traceparents().len() > before).then_some(())
-        });
-        tokio::select! {
-            answer = cases::rest(&node.api, "slow", "wait", json!({ "held": true })).send() => panic!("{answer:?}"),
-            () = arrived => {}
-        }
+    let before = upstream.traceparents().len();
+    let calls = (0..TIMES).map(|_| cases::rest(&node.api, "slow", "wait", json!({ "held": true })).send());
+    let wait = async {
+        eventually("the calls at the server", WITHIN, async || {
+            ((upstream.traceparents().len() - before) as u64 >= TIMES).then_some(())
+        })
+        .await;
+        // Callers who give up sooner accuse no server.
+        tokio::time::sleep(Duration::from_secs(5)).await;
+    };
+    tokio::select! {
+        answers = join_all(calls) => panic!("{answers:?}"),
+        () = wait => {}
     }
     eventually("the cancelled calls in the history", WITHIN, async || {
         (history(node, "server=slow&outcome=cancelled").await["total"]["calls"] == TIMES).then_some(())

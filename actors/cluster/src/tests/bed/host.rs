@@ -17,7 +17,7 @@ use crate::EntityRequest;
 use crate::dispatcher::OwnershipCheck;
 use crate::identity::{EnrolDesk, EnrolGrant, JoinRefusal, JoiningNode, KeyFingerprint, TokenHash};
 use crate::link::{LinkContext, LinkService};
-use crate::{EntityContext, EntityHost, ServiceError};
+use crate::{EntityContext, EntityHost, NewWork, ServiceError};
 use troupe_runtime::Deadline;
 
 /// Which node served which address, from when to when.
@@ -28,7 +28,7 @@ pub struct Account(Arc<Mutex<Entries>>);
 struct Entries {
     /// How long a host still works on actors that it has handed over.
     lingers: Duration,
-    /// How many actors each node ran when it last finished its work.
+    /// How many actors each node ran when it first finished its work.
     finished: BTreeMap<NodeId, usize>,
     open: BTreeMap<(String, NodeId), Instant>,
     closed: Vec<(String, NodeId, Instant, Instant)>,
@@ -133,9 +133,9 @@ impl EntityHost for Host {
         })
     }
 
-    fn finish_work(&self, _: Deadline) -> BoxFuture<'static, ()> {
+    fn finish_work(&self, _: NewWork, _: Deadline) -> BoxFuture<'static, ()> {
         let actors = self.account.acting_at(self.node);
-        self.account.0.lock().finished.insert(self.node, actors);
+        self.account.0.lock().finished.entry(self.node).or_insert(actors);
         Box::pin(async {})
     }
 

@@ -29,6 +29,8 @@ use crate::history::recent_calls::{AlertSubject, CallSample, SECOND_US, SubjectK
 pub const CRASHES_MIN: u64 = 2;
 /// Failures in a row count once there was no success for so long, because the next success may still be at another node.
 const SETTLED_US: i64 = 10 * SECOND_US;
+/// Stands in for the time that responses take, while a tool has given none.
+const PATIENCE_MS_MIN: u64 = 5_000;
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct FailureAlert {
@@ -277,7 +279,8 @@ fn rejections_in_a_row(recent_calls: &[CallSample], offer: &ActiveServer) -> Opt
 /// A caller that waits less than responses take, or gives up right after another has got one, is only impatient.
 fn unanswered_calls(recent_calls: &[CallSample]) -> Option<Vec<CallSample>> {
     let responses = those(recent_calls, is_response);
-    let longest_ms = responses.iter().map(|call| call.duration_ms).max().unwrap_or(0);
+    let longest_ms = responses.iter().map(|call| call.duration_ms).max();
+    let longest_ms = longest_ms.unwrap_or(PATIENCE_MS_MIN);
     let patient = those(since_last(recent_calls, is_response), |call| {
         call.duration_ms >= longest_ms
     });

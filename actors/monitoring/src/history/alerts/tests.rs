@@ -339,6 +339,11 @@ fn cancellations_accuse_only_a_tool_that_answers_nobody() {
     // These callers wait less than an answer takes.
     cluster.call(&series("export", "bot", CallRecordOutcome::Answered, ""), 30_000);
     assert_eq!(cluster.wait(600).calls("export", "cccccc").text(), "");
+    // These give up at once on a tool whose speed is unknown.
+    for _ in 0..6 {
+        cluster.call(&series("read", "bot", CallRecordOutcome::Cancelled, ""), 800);
+    }
+    assert_eq!(cluster.wait(600).text(), "");
 }
 
 #[test]

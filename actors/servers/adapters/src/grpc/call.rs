@@ -42,7 +42,9 @@ pub(super) async fn unary(
             .json_of(answer, bytes_max)
             .await?
         {
-            Some(json) => result_of(&json),
+            Some(json) => {
+ service.count(json.len())?;
+ result_of(&json) }
             None => failed(&format!(
                 "the response exceeds {bytes_max} bytes as JSON. Request less data, or raise \
              upstream.message_bytes_max in cluster.toml"
@@ -97,6 +99,7 @@ pub(super) async fn stream(
                 "the messages exceed the limit of {limit} bytes (upstream.message_bytes_max)"
             ));
         };
+        service.count(json.len())?;
         bytes_left -= json.len();
         messages.push(json);
         if messages.len() == MESSAGES_MAX {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use http::uri::PathAndQuery;
 use http::{HeaderMap, Uri};
 use secrecy::SecretString;
+use tonic::body::Body;
 use tonic::client::Grpc;
 use tonic::codec::{Codec, CompressionEncoding};
 use tonic::metadata::MetadataMap;
@@ -14,12 +15,15 @@ use tonic::{Code, Request, Status, Streaming};
 use tonic_health::pb::health_check_response::ServingStatus;
 use tonic_health::pb::{HealthCheckRequest, HealthCheckResponse};
 use tonic_prost::ProstCodec;
+use tower::ServiceExt;
+use tower::util::BoxService;
 use troupe_outbound::caller_name::{self, CallerHeaders};
 use troupe_outbound::{http_client, trust};
 use troupe_protocol::access::SecretTemplate;
 use troupe_protocol::error::innermost;
 use url::Url;
 
+use super::meter::ResponseMeter;
 use super::status::{is_from_service, without_panic};
 
 const AGENT: &str = concat!("troupe/", env!("CARGO_PKG_VERSION"));
@@ -69,7 +73,11 @@ pub(super) struct GrpcService {
     origin: Uri,
     metadata: HeaderMap,
     pub message_bytes_max: usize,
+    /// Present for a caller's call.
+    meter: Option<ResponseMeter>,
 }
+
+type MeteredChannel = BoxService<http::Request<Body>, http::Response<Body>, tonic::transport::Error>;
 
 impl GrpcService {
     /// Must be called within the runtime. Connects to nothing yet.
@@ -99,7 +107,21 @@ impl GrpcService {
             channel: endpoint.connect_lazy(),
             metadata: http_client::headers_of(&access.headers)?,
             message_bytes_max,
+            meter: None,
         })
+    }
+
+    /// The same connection, for one call.
+    pub fn metered(&self, meter: ResponseMeter) -> Self {
+        Self {
+            meter: Some(meter),
+            ..self.clone()
+        }
+    }
+
+    /// Counts what is made of the response.
+    pub fn count(&self, bytes: usize) -> Result<(), Status> {
+        self.meter.as_ref().map_or(Ok(()), |meter| meter.add(bytes))
     }
 
     /// A request with the metadata of the service, and a deadline shortly after this timeout.
@@ -112,8 +134,13 @@ impl GrpcService {
     }
 
     /// A client that can send one request.
-    pub async fn client(&self) -> Result<Grpc<Channel>, Status> {
-        let mut client = Grpc::with_origin(self.channel.clone(), self.origin.clone())
+    pub async fn client(&self) -> Result<Grpc<MeteredChannel>, Status> {
+        let meter = self.meter.clone();
+        let channel = self.channel.clone().map_response(move |response: http::Response<Body>| match meter {
+            Some(meter) => response.map(|body| meter.counting(body)),
+            None => response,
+        });
+        let mut client = Grpc::with_origin(BoxService::new(channel), self.origin.clone())
             .accept_compressed(CompressionEncoding::Gzip)
             .accept_compressed(CompressionEncoding::Deflate)
             .max_decoding_message_size(self.message_bytes_max)

@@ -5,7 +5,7 @@
 //! - `files`: files of descriptors, completed with their imports; `reflection`: the files that a service itself gives
 //! - `method`, `comments`: methods as tools; `schema`: messages as JSON Schema
 //! - `server`: the service as a server; `call`: a call and its result; `status`: errors
-//! - `channel`, `codec`: the connection to the service, and messages on it
+//! - `channel`, `codec`: the connection to the service, and messages on it; `meter`: the memory of a response
 //!
 //! Messages are converted by the JSON mapping of proto3. A service that is registered without descriptors is asked for them at
 //! each connection, so that its tools follow its releases. Descriptor sets are stored as [OpenAPI documents](crate::openapi)
@@ -20,6 +20,7 @@ mod comments;
 mod error;
 mod files;
 mod foreign_types;
+mod meter;
 mod method;
 mod prepare;
 mod proto;

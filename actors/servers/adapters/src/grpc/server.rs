@@ -23,6 +23,7 @@ use super::call;
 use super::channel::{GrpcAccess, GrpcService};
 use super::error::DescriptorsError;
 use super::files::DescriptorFiles;
+use super::meter::ResponseMeter;
 use super::method::{Method, Methods};
 use super::reflection::files_of;
 use super::status::{as_cause, http_status, is_not_connected, text_for_caller, without_panic};
@@ -97,14 +98,20 @@ impl GrpcServer {
         let request = method
             .request(arguments)
             .map_err(BuiltinError::InvalidArguments)?;
+        let meter = ResponseMeter::new(call.holder());
+        let service = self.service.metered(meter.clone());
         let called = async {
             if method.is_stream {
-                call::stream(&self.service, method, request, call).await
+                call::stream(&service, method, request, call).await
             } else {
-                call::unary(&self.service, method, request, call).await
+                call::unary(&service, method, request, call).await
             }
         };
-        without_panic(called).await.or_else(|status| {
+        let outcome = without_panic(called).await;
+        if let Err(dropped) = meter.finish() {
+            return Ok(failed(&dropped.to_string()));
+        }
+        outcome.or_else(|status| {
             self.note_disconnection(&status);
             let text = text_for_caller(&status, &methods.pool)?;
             Ok(result_with_status(failed(&text), http_status(&status)))

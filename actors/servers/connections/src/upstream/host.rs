@@ -17,7 +17,7 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 use troupe_cluster::dispatcher::OwnershipCheck;
 use troupe_cluster::pieces::send_ahead;
-use troupe_cluster::{ActorLocation, EntityContext, EntityHost, PartialSender, ServiceError};
+use troupe_cluster::{ActorLocation, EntityContext, EntityHost, NewWork, PartialSender, ServiceError};
 use troupe_outbound::UpstreamError;
 use troupe_protocol::cluster::{EntityKind, Epoch};
 use troupe_protocol::error::Code;
@@ -32,7 +32,7 @@ use crate::upstream::in_flight::options::CallOptions;
 use crate::upstream::in_flight::questions::QuestionsTo;
 use crate::upstream::long::run_here;
 use crate::upstream::params::Envelope;
-use crate::upstream::placed::leaving::{finish_calls, moving_away};
+use crate::upstream::placed::leaving::{await_short_calls, finish_calls, moving_away};
 use crate::upstream::placed::news::RPC;
 use crate::upstream::pool::UpstreamConnectionPool;
 use crate::upstream::pool::finishing::{end, may_finish};
@@ -46,7 +46,7 @@ use crate::upstream::remote::wire::{
 use crate::upstream::watch::watch_for_node;
 use interim_messages::{ForwardedQuestions, InterimMessages, PendingQuestions};
 
-/// How long a server's next node waits for running calls. Everything else that moves waits as long.
+/// A server's next node waits for running calls until they have this age. Everything else that moves waits as long.
 const HAND_OVER_DELAY_MAX: Duration = Duration::from_secs(4);
 /// Interval at which the calls in flight are checked.
 const DRAIN_CHECK_INTERVAL: Duration = Duration::from_millis(5);
@@ -166,11 +166,14 @@ impl EntityHost for UpstreamsHost {
         })
     }
 
-    fn finish_work(&self, deadline: Deadline) -> BoxFuture<'static, ()> {
+    fn finish_work(&self, new_work: NewWork, deadline: Deadline) -> BoxFuture<'static, ()> {
         let connection_pool = OpaqueArc::upgrade(&self.connection_pool);
         Box::pin(async move {
             if let Some(connection_pool) = connection_pool {
-                finish_calls(&connection_pool, deadline).await;
+                match new_work {
+                    NewWork::Waits => finish_calls(&connection_pool, deadline).await,
+                    NewWork::Runs => await_short_calls(&connection_pool, deadline.remaining()).await,
+                }
             }
         })
     }
@@ -452,9 +455,9 @@ async fn release(connection_pool: &UpstreamConnectionPool, pooled_server: &Arc<P
     pooled_server.move_away();
     tracing::info!(server = %pooled_server.name, "this node no longer runs the server");
     let cluster = &connection_pool.cluster;
+    let has_short_call = || !pooled_server.calls.at_work_within(HAND_OVER_DELAY_MAX).is_empty();
     let until = Instant::now() + HAND_OVER_DELAY_MAX;
-    // Calls that wait for a client's answer may take minutes.
-    while may_finish(cluster, pooled_server) && pooled_server.calls.at_work() > 0 && Instant::now() < until {
+    while may_finish(cluster, pooled_server) && has_short_call() && Instant::now() < until {
         tokio::time::sleep(DRAIN_CHECK_INTERVAL).await;
     }
     let has_calls = pooled_server.connection().is_some() && pooled_server.calls.len() > 0;

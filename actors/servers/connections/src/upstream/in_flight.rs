@@ -16,6 +16,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::time::Duration;
 
 use compact_str::CompactString;
 use parking_lot::Mutex;
@@ -270,7 +271,7 @@ impl CallTable {
                 "reached"
             };
             return Err(TransportFailure::Overloaded(format!(
-                "the limit of {calls_max} concurrent calls is {state}; retry later, or raise the server's calls_max"
+                "the limit of {calls_max} concurrent calls is {state}; retry later, or raise the server's --calls-max"
             )));
         }
         entries.insert(id, entry);
@@ -411,21 +412,21 @@ impl CallTable {
         !is_silent && self.entries.lock().values().any(CallEntry::is_at_server)
     }
 
-    /// Number of calls that the server is processing.
-    pub fn at_work(&self) -> usize {
-        self.ids_at_work().len()
-    }
-
-    /// The calls that the server is processing. Calls that wait for a client's answer do not count: a person may take
+    /// The calls below this age that the server is processing. Calls that wait for a client's answer do not count: a person may take
     /// minutes.
-    pub fn ids_at_work(&self) -> BTreeSet<u64> {
+    pub fn at_work_within(&self, age: Duration) -> BTreeSet<u64> {
         let waits = |entry: &CallEntry| {
             let questions = entry.call.questions.as_ref();
             questions.is_some_and(QuestionsTo::has_open)
         };
         let entries = self.entries.lock();
-        let at_work = entries.iter().filter(|(_, entry)| !waits(entry));
+        let at_work = entries.iter().filter(|(_, entry)| !waits(entry) && entry.began.elapsed() < age);
         at_work.map(|(id, _)| *id).collect()
+    }
+
+    #[cfg(test)]
+    fn at_work(&self) -> usize {
+        self.at_work_within(Duration::MAX).len()
     }
 
     /// The calls in flight, oldest first.

@@ -313,10 +313,10 @@ async fn try_connect(
             match greet_http(&link, dependencies, hint, refusal).await {
                 Ok((dialect, info)) => {
                     link.note_capabilities(&info.capabilities);
-                    let connection =
+                    let mut connection =
                         Connection::new(TransportLink::Http(link), dialect, info, connection_context);
                     if dependencies.profile.can_be_asked() {
-                        connection.can_be_asked().await;
+                        connection.await_questions(&dependencies.calls).await;
                     }
                     Ok(connection)
                 }

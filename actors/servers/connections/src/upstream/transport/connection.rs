@@ -61,7 +61,12 @@ pub(in crate::upstream) struct Connection {
     /// The `subscriptions/listen` request for resources at a modern server over stdio.
     resources: Mutex<Option<u64>>,
     calls_in_flight: AtomicUsize,
+    /// Whether the server has answered a ping after the handshake, and so has asked for the roots if it wants them.
+    pub has_handled_handshake: bool,
 }
+
+/// Timeout for the server and the client. After that, calls continue without the roots.
+pub(super) const ROOTS_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Counts a call while it is in flight.
 struct InFlight<'a>(&'a AtomicUsize);
@@ -126,16 +131,27 @@ impl Connection {
             dialect,
             resources: Mutex::default(),
             calls_in_flight: AtomicUsize::new(0),
+            has_handled_handshake: false,
         };
         connection.listen();
         connection
     }
 
-    /// Waits until the server's stream for requests is open: some servers drop requests that they send earlier.
-    pub async fn can_be_asked(&self) {
-        if let (TransportLink::Http(link), Era::Legacy) = (&self.link, self.dialect.era()) {
-            link.has_listened().await;
-        }
+    /// Waits until the server's stream for requests is open: some servers drop requests that they send earlier. In HTTP/1.1 that takes
+    /// a further connection, so the ping for the roots goes meanwhile.
+    pub async fn await_questions(&mut self, calls: &Arc<CallTable>) {
+        let (TransportLink::Http(link), Era::Legacy) = (&self.link, self.dialect.era()) else {
+            return;
+        };
+        let ping = async { calls.roots.is_some() && self.has_handled_messages(calls).await };
+        let ((), has_handled) = tokio::join!(link.has_listened(), ping);
+        self.has_handled_handshake = has_handled;
+    }
+
+    /// Sends a ping. Even an error shows that the server has handled all earlier messages.
+    pub async fn has_handled_messages(&self, calls: &Arc<CallTable>) -> bool {
+        let ping = self.own_request(calls, method::PING, None, Deadline::within(ROOTS_TIMEOUT));
+        ping.await.is_ok()
     }
 
     /// Makes a request. Dropping the future does not notify the server; [`Connection::abandon`] does.

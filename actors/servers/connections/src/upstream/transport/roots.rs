@@ -1,18 +1,13 @@
 //! Gives a server the roots of its only client.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use tokio::time::timeout;
 use troupe_protocol::mcp::method;
-use troupe_runtime::Deadline;
 
-use super::connection::Connection;
+use super::connection::{Connection, ROOTS_TIMEOUT};
 use crate::upstream::in_flight::CallTable;
 use crate::upstream::in_flight::roots::RootsState;
-
-/// Timeout for the server and the client. After that, calls continue without the roots.
-const ROOTS_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Waits until the server has the roots, or until the timeout. Returns `false` if the server has asked for them meanwhile, and has
 /// not got them.
@@ -31,10 +26,9 @@ pub(in crate::upstream) async fn give_roots(
             // If this fails, the call returns the error.
             let _ = connection.notify(method::NOTIFICATION_ROOTS_CHANGED, None).await;
         }
-        // Even an error shows that the server has handled all earlier messages.
-        let _ = connection
-            .own_request(calls, method::PING, None, Deadline::within(ROOTS_TIMEOUT))
-            .await;
+        if transfer.have_changed() || !connection.has_handled_handshake {
+            connection.has_handled_messages(calls).await;
+        }
         transfer.wait_for_answers().await;
     };
     if timeout(ROOTS_TIMEOUT, giving).await.is_err() {
