@@ -54,8 +54,9 @@ pub use secret_source::{
 };
 pub use server_callers::{ServerCaller, ServerCallerKind, ServerCallers};
 pub use users::{
-    AccountSubject, Delegation, ErasedUser, Group, GroupDetail, KeyScope, LinkedAccount, ListedGroup,
-    ListedUser, NewGroup, NewLinkedAccount, NewUser, User, UserId, UserInvitation, UserKind, UserPatch,
+    AccountSubject, Delegation, DeployScope, ErasedUser, Group, GroupDetail, KeyScope, LinkedAccount,
+    ListedGroup, ListedUser, NewGroup, NewLinkedAccount, NewUser, User, UserId, UserInvitation, UserKind,
+    UserPatch,
 };
 pub use via::Via;
 

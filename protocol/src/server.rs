@@ -13,6 +13,7 @@
 //! - [`official`]: what the official registry API answers; [`pages`]: how its list is read
 //! - [`list`]: the console's list and detail
 //! - [`register`]: what a user sends to register, change or import servers
+//! - [`deployment`]: a team's own code
 //! - [`account`]: the accounts that people and programs have at servers
 //! - [`catalog`]: servers that can be installed; [`sandbox`]: the isolation of processes; [`libraries`]: the dates of their packages
 //!
@@ -21,6 +22,7 @@
 pub mod account;
 pub mod audience;
 pub mod catalog;
+pub mod deployment;
 mod former;
 pub mod grpc;
 mod hidden_args;
@@ -45,6 +47,7 @@ use utoipa::ToSchema;
 
 pub use account::{AccountLogin, AccountLoginStarted, AccountValue, AccountValues, ServerAccount};
 pub use audience::Audience;
+pub use deployment::{DeployRequest, Deployment};
 pub use former::{FormerDefinition, MissingValue, MissingValueKind};
 pub use grpc::{GrpcDescriptors, GrpcSource};
 pub use hidden_args::names_credential;

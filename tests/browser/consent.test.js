@@ -1,13 +1,15 @@
 // Real clients connect with nothing but the URL, and people consent in the browser. Each request goes to the next of three nodes.
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
+import { mkdtempSync, readFileSync } from "node:fs";
 import { createServer } from "node:http";
+import { dirname, join } from "node:path";
 import { after, before, test } from "node:test";
 import { Balancer } from "./support/balancer.js";
 import { act, assertAccessibleOnAllScreens, launch, open, visit } from "./support/browser.js";
 import { mcpRemote, python, typescript } from "./support/clients.js";
-import { CACHE, TroupeNode, assertEventually, freePort, servers } from "./support/node.js";
+import { BINARY, CACHE, TroupeNode, assertEventually, eventually, freePort, servers } from "./support/node.js";
 
 /** The example of RFC 7636, appendix B. */
 const CHALLENGE = "E9Melhoa2OwvFrEMTJguCHaoeK1t8URWbuGJSstw-cM";
@@ -158,6 +160,14 @@ test("an invited person connects three clients while a node fails, and disconnec
   await assertCalls(kept, "look_up");
 });
 
+async function signInAsGrace(page) {
+  await page.getByRole("link", { name: "Sign in at 127.0.0.1" }).click();
+  await page.getByPlaceholder("Enter any login").fill("grace");
+  await page.getByPlaceholder("and password").fill("any");
+  await page.getByRole("button", { name: "Sign-in" }).click();
+  await page.getByRole("button", { name: "Continue" }).click();
+}
+
 test("a person signs in at the identity provider and connects three clients to Troupe", async (context) => {
   const company = await Balancer.start();
   context.after(() => company.stop());
@@ -180,11 +190,7 @@ test("a person signs in at the identity provider and connects three clients to T
     const client = await connect(context, `${company.base}/mcp`, redirectUri, async (address) => {
       assert.ok(address.startsWith(`${company.base}/oauth/authorize?`), address);
       await page.goto(address);
-      await page.getByRole("link", { name: "Sign in at 127.0.0.1" }).click();
-      await page.getByPlaceholder("Enter any login").fill("grace");
-      await page.getByPlaceholder("and password").fill("any");
-      await page.getByRole("button", { name: "Sign-in" }).click();
-      await page.getByRole("button", { name: "Continue" }).click();
+      await signInAsGrace(page);
       return decide(page, "Allow");
     });
     await assertCalls(client, "crm__look_up");
@@ -192,4 +198,37 @@ test("a person signs in at the identity provider and connects three clients to T
   }
   const owners = (await grantsAt(company.nodes[0])).map((key) => key.user);
   assert.deepEqual(owners, ["grace", "grace", "grace"]);
+
+  // She connects a further client with the commands of the page, and never sees a key.
+  const home = mkdtempSync(join(company.nodes[0].folder, "home-"));
+  const env = { HOME: home, PATH: `${dirname(BINARY)}:${process.env.PATH}` };
+  const login = spawn("script", ["-qec", `troupe login ${company.base}`, "/dev/null"], { env });
+  context.after(() => login.kill());
+  const ended = once(login, "exit");
+  let printed = "";
+  login.stdout.on("data", (text) => (printed += text));
+  const page = await open(browser);
+  await page.goto(await eventually("the link", 60_000, () => printed.match(/(http\S+state=\w+)\s/)?.[1]));
+  await signInAsGrace(page);
+  await page.getByRole("heading", { name: "Log in from a terminal?" }).waitFor();
+  await assertAccessibleOnAllScreens(page, "command-login");
+  await page.getByRole("button", { name: "Allow" }).click();
+  assert.deepEqual(await ended, [0, null], printed);
+  await page.getByText("You can close this tab").waitFor();
+  const authorization = `Bearer ${new URL(page.url()).searchParams.get("key")}`;
+  assert.equal((await fetch(`${company.base}/api/v1/me`, { headers: { authorization } })).status, 401, "the key in the history has ended");
+  await page.goto(company.base);
+  await page.getByRole("banner").getByRole("link", { name: "Connect a client" }).click();
+  await page.getByRole("region", { name: "Sign-in" }).getByText("share their state").waitFor();
+  await page.getByRole("region", { name: "Separate windows" }).getByText("troupe client add claude-code").waitFor();
+  await assertAccessibleOnAllScreens(page, "connect-with-sign-in");
+  execFileSync(BINARY, ["client", "add", "claude-code"], { env, stdio: "pipe" });
+  const { command, args } = JSON.parse(readFileSync(join(home, ".claude.json"), "utf8")).mcpServers.troupe;
+  const bridge = spawn(command, args, { env });
+  context.after(() => bridge.kill());
+  const params = { protocolVersion: "2025-11-25", capabilities: {}, clientInfo: { name: "test", version: "1" } };
+  bridge.stdin.write(`${JSON.stringify({ jsonrpc: "2.0", id: 1, method: "initialize", params })}\n`);
+  assert.match(String(await once(bridge.stdout, "data")), /serverInfo/);
+  const { items } = await company.nodes[0].get("/api/v1/keys");
+  assert.equal(items.find(({ name }) => name === "claude-code").user, "grace");
 });

@@ -8,6 +8,7 @@
   import Shell from "./components/Shell.svelte";
   import Toasts from "./components/Toasts.svelte";
   import { publicRoutes } from "./routes";
+  import CommandLogin from "./routes/CommandLogin.svelte";
   import ConsentPage from "./routes/ConsentPage.svelte";
   import Login from "./routes/Login.svelte";
 
@@ -37,7 +38,9 @@
   <!-- A login link that is pasted into this tab changes only the query. -->
   {#key router.querystring}<Login />{/key}
 {:else if router.location === CONSENT}
-  {#key `${session.me.name} ${session.me.user} ${router.querystring}`}<ConsentPage />{/key}
+  {#key `${session.me.name} ${session.me.user} ${router.querystring}`}
+    {#if new URLSearchParams(router.querystring ?? "").has("port")}<CommandLogin />{:else}<ConsentPage />{/if}
+  {/key}
 {:else}
   <Shell />
 {/if}

@@ -90,7 +90,11 @@ impl<'a> ClusterOperations<'a> {
     /// Lets the placed actors of this node finish their running work, before [`hand_over`](Self::hand_over). New work waits for
     /// their next node. Ends at the deadline at the latest.
     pub async fn finish_work(self, deadline: Deadline) {
-        self.cluster.shared.hosts.finish_work(NewWork::Waits, deadline).await;
+        self.cluster
+            .shared
+            .hosts
+            .finish_work(NewWork::Waits, deadline)
+            .await;
     }
 
     /// Lets a member finish its running work, and then has it [hand over](Self::hand_over) its placed actors. It takes new work

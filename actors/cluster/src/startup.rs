@@ -373,10 +373,17 @@ fn serve_placed_counts(handle: &ClusterHandle) {
 
 /// Has this node finish its running work when another node is about to drain it.
 fn serve_finish_work(handle: &ClusterHandle) {
-    for (rpc, new_work) in [(rpc::FINISH_WORK, NewWork::Waits), (rpc::AWAIT_WORK, NewWork::Runs)] {
-        handle.serve_with(rpc, &handle.shared.to_arc(), move |shared, (), context| async move {
-            shared.hosts.finish_work(new_work, context.deadline).await;
-            Ok(true)
-        });
+    for (rpc, new_work) in [
+        (rpc::FINISH_WORK, NewWork::Waits),
+        (rpc::AWAIT_WORK, NewWork::Runs),
+    ] {
+        handle.serve_with(
+            rpc,
+            &handle.shared.to_arc(),
+            move |shared, (), context| async move {
+                shared.hosts.finish_work(new_work, context.deadline).await;
+                Ok(true)
+            },
+        );
     }
 }

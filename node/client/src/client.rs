@@ -2,14 +2,13 @@
 
 pub(crate) mod address;
 mod lines;
+mod no_connection;
+mod node_folder;
 
 use std::{
     collections::BTreeSet,
-    error::Error as _,
-    fs,
     io::{self, Write as _},
-    net::SocketAddr,
-    path::{Path, PathBuf},
+    path::Path,
     time::Duration,
 };
 
@@ -18,12 +17,10 @@ use http::{HeaderMap, HeaderValue, header};
 use parking_lot::Mutex;
 use percent_encoding::percent_decode_str;
 use reqwest::{Method, RequestBuilder, StatusCode};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 use tokio_util::io::ReaderStream;
-use troupe_machine::{SERVICE_DATA, SystemService, data_dir_default};
-use troupe_protocol::address::is_on_this_machine;
 use troupe_protocol::jsonrpc::edit::with_valid_escapes;
 use troupe_protocol::{
     api::{UNCONFIRMED_NODES_HEADER, WARNING_HEADER, WARNING_NAMES_HEADER},
@@ -32,6 +29,11 @@ use troupe_protocol::{
 use url::Url;
 
 use super::{Target, error::CliError, output::Output};
+pub use no_connection::NoConnection;
+use node_folder::key_of;
+pub use node_folder::{
+    ADMIN_KEY_FILE, NODE_FILE, NodeFile, certain_folder, data_folder, node_of, start_advice,
+};
 
 /// Timeout for connecting to a node.
 pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -44,69 +46,11 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(25 * 3_600);
 /// Timeout of a backup transfer.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(3_600);
 
-/// File in the data folder of a running node with its addresses.
-pub const NODE_FILE: &str = "node.json";
-/// File in the data folder with the first administrator key.
-pub const ADMIN_KEY_FILE: &str = "admin.key";
-
 /// The end of the error for a change whose response did not arrive.
 pub(crate) const OUTCOME_UNKNOWN: &str = "the outcome is unknown, so check whether the request took effect";
 /// The same for a tool call.
 const CALL_OUTCOME_UNKNOWN: &str = "the outcome is unknown, so check whether the request took effect. A long call may \
     continue; see `troupe call list --running`";
-
-/// File in each data folder that a node has used.
-const STORE_FILE: &str = "store.json";
-const START_ADVICE: &str = "start the node with `troupe up`";
-
-/// The content of [`NODE_FILE`].
-#[derive(Debug, Serialize, Deserialize)]
-pub struct NodeFile {
-    /// Where the node listens, such as `http://127.0.0.1:7500`.
-    pub url: String,
-    /// The ID of its process.
-    pub pid: u32,
-    /// The settings file with which it was started.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub settings_file: Option<PathBuf>,
-    /// Where the node listens for people and clients, and where other nodes reach it.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub addresses: Vec<String>,
-}
-
-impl NodeFile {
-    fn listens_on_loopback(&self) -> bool {
-        let listen = self.addresses.first().map(|listen| listen.parse::<SocketAddr>());
-        matches!(listen, Some(Ok(listen)) if listen.ip().is_loopback())
-    }
-}
-
-/// The data folder that the flags select: the user's default folder, or that of the system service.
-pub fn data_folder(target: &Target) -> Result<PathBuf, CliError> {
-    match &target.data {
-        Some(folder) => Ok(folder.clone()),
-        None => default_folder(),
-    }
-}
-
-fn default_folder() -> Result<PathBuf, CliError> {
-    let own = data_dir_default()?;
-    Ok(match SystemService::installed() {
-        Some(service) => own_or_service(own, service.data, true),
-        // In the image, nothing but its running node tells of that folder.
-        None => own_or_service(own, SERVICE_DATA.into(), false),
-    })
-}
-
-/// How the node of this data folder is started.
-pub fn start_advice(folder: &Path) -> &'static str {
-    match SystemService::with_data(folder) {
-        Some(_) => {
-            "start the system service with `sudo systemctl restart troupe`; if it stays down, run `sudo troupe doctor`"
-        }
-        None => START_ADVICE,
-    }
-}
 
 /// A node and a key for it.
 pub struct Client {
@@ -510,73 +454,6 @@ impl Client {
     }
 }
 
-/// Why connecting to a node failed.
-pub struct NoConnection {
-    /// The reason as text.
-    pub reason: String,
-    /// Whether a retry would fail as well: the other side does not use TLS, or its certificate is invalid.
-    pub is_lasting: bool,
-}
-
-impl NoConnection {
-    /// Finds the cause of an error, which HTTP libraries wrap several times.
-    pub fn of(base: &Url, error: &reqwest::Error) -> Self {
-        let advice = if is_on_this_machine(base) {
-            default_folder().map_or(START_ADVICE, |folder| start_advice(&folder))
-        } else {
-            "check the address, and that the node runs"
-        };
-        let mut found = Self {
-            reason: format!("no node responds at {base}; {advice}"),
-            is_lasting: false,
-        };
-        let mut next = error.source();
-        while let Some(cause) = next {
-            if let Some(failure) = cause.downcast_ref::<io::Error>() {
-                found.note(base, failure);
-            }
-            next = cause.source();
-        }
-        if !found.is_lasting
-            && let Some(proxy) = crate::system::proxy_for(base)
-        {
-            found.reason = format!(
-                "cannot reach {base} through the proxy {} ({}); to connect directly, add the node's host to NO_PROXY",
-                proxy.origin().ascii_serialization(),
-                troupe_protocol::error::innermost(error)
-            );
-        }
-        found
-    }
-
-    /// An inner error explains more than the outer ones.
-    fn note(&mut self, base: &Url, failure: &io::Error) {
-        if failure.kind() == io::ErrorKind::ConnectionRefused {
-            return;
-        }
-        let tls = tls_error(failure);
-        self.is_lasting = tls.is_some();
-        self.reason = match tls {
-            Some(rustls::Error::InvalidMessage(_)) => {
-                format!("the node at {base} does not use TLS; use http:// instead of https://")
-            }
-            Some(tls) => {
-                format!("the TLS connection to {base} failed ({tls}); check the certificate of the node")
-            }
-            None => format!("cannot connect to {base}: {failure}"),
-        };
-    }
-}
-
-/// The TLS error in an I/O error, which may be wrapped in another one.
-fn tls_error(failure: &io::Error) -> Option<&rustls::Error> {
-    let inner = failure.get_ref()?;
-    match inner.downcast_ref::<rustls::Error>() {
-        Some(tls) => Some(tls),
-        None => tls_error(inner.downcast_ref::<io::Error>()?),
-    }
-}
-
 /// Creates a file that only its owner may read. An existing file is deleted first: it may be readable by others, or a link.
 async fn new_private_file(path: &Path) -> io::Result<tokio::fs::File> {
     match tokio::fs::remove_file(path).await {
@@ -598,90 +475,13 @@ fn read_json(bytes: &[u8]) -> Result<Value, CliError> {
     })
 }
 
-/// The folder in which a node runs. If none does, the user's own if it has data, and else that of an installed service.
-fn own_or_service(own: PathBuf, service: PathBuf, is_installed: bool) -> PathBuf {
-    let has_node = |folder: &Path| folder.join(NODE_FILE).exists();
-    let is_service_meant = has_node(&service) || (is_installed && !own.join(STORE_FILE).exists());
-    if is_service_meant && !has_node(&own) {
-        service
-    } else {
-        own
-    }
-}
-
-/// The data folder whose `members.json` may be used. `None` if both the user and the service have one: without a running node, nothing
-/// says which cluster is meant.
-pub fn certain_folder(target: &Target) -> Option<PathBuf> {
-    if let Some(folder) = &target.data {
-        return Some(folder.clone());
-    }
-    let own = data_dir_default().ok()?;
-    let service = SystemService::installed().map_or_else(|| SERVICE_DATA.into(), |service| service.data);
-    let is_used = |folder: &Path| folder.join(ADMIN_KEY_FILE).exists();
-    match (is_used(&own), is_used(&service)) {
-        (true, true) if own != service => None,
-        (false, true) => Some(service),
-        _ => Some(own),
-    }
-}
-
-/// The addresses of the node on a data folder.
-///
-/// # Errors
-/// [`CliError::NoNode`] if no node runs there.
-pub fn node_of(folder: &Path) -> Result<NodeFile, CliError> {
-    let path = folder.join(NODE_FILE);
-    let text = fs::read_to_string(&path).map_err(|error| {
-        let shown = folder.display();
-        CliError::NoNode(match error.kind() {
-            io::ErrorKind::PermissionDenied => format!(
-                "you may not read the node's data folder {shown}; run the command with sudo, or use `troupe login URL`"
-            ),
-            _ => format!(
-                "no running node uses the data folder {shown}; {}, or choose another node with --data DIR or --node URL",
-                start_advice(folder)
-            ),
-        })
-    })?;
-    serde_json::from_str(&text)
-        .map_err(|error| CliError::Failed(format!("cannot read {}: {error}", path.display())))
-}
-
-fn key_of(folder: &Path) -> Result<Option<String>, CliError> {
-    let path: PathBuf = folder.join(ADMIN_KEY_FILE);
-    match troupe_machine::read_text(&path) {
-        Ok(key) => Ok(Some(key.trim().to_owned())),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-        Err(error) => Err(CliError::NoKey(format!(
-            "cannot read the key in {}: {error}. To use another key, add --key KEY",
-            path.display()
-        ))),
-    }
-}
-
 #[cfg(all(test, unix))]
 mod tests {
     #![allow(clippy::unwrap_used)]
+    use std::fs;
     use std::os::unix::fs::{PermissionsExt, symlink};
 
     use super::*;
-
-    #[test]
-    fn commands_find_the_service_unless_the_user_runs_a_node() {
-        let own = tempfile::tempdir().unwrap();
-        let service = tempfile::tempdir().unwrap();
-        let found_if =
-            |is_installed| own_or_service(own.path().to_owned(), service.path().to_owned(), is_installed);
-        assert_eq!(found_if(false), own.path(), "there is no service");
-        let found = || found_if(true);
-        assert_eq!(found(), service.path(), "no node runs");
-        fs::write(own.path().join(STORE_FILE), "{}").unwrap();
-        assert_eq!(found(), own.path(), "the user has data");
-        fs::write(service.path().join(NODE_FILE), "{}").unwrap();
-        assert_eq!(found(), service.path());
-        fs::write(own.path().join(NODE_FILE), "{}").unwrap();
-        assert_eq!(found(), own.path());
-    }
 
     #[tokio::test]
     async fn a_private_file_is_new_whatever_was_there() {

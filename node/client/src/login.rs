@@ -1,4 +1,6 @@
-//! `troupe login` and `troupe logout`: a remembered node and key, for commands that name neither a node nor a data folder.
+//! `troupe login` and `troupe logout`: a remembered node and key, for commands that name neither a node nor a data folder. `browser` gets the key with single sign-on.
+
+mod browser;
 
 use std::io::ErrorKind;
 use std::path::PathBuf;
@@ -44,8 +46,14 @@ pub async fn log_in(target: &Target, args: LoginArgs, output: Output) -> Result<
             args.url
         ))
     })?;
+    let node = Target {
+        node: Some(args.url.clone()),
+        data: None,
+        ..target.clone()
+    };
     let key = match &target.key {
         Some(key) => key.clone(),
+        None if browser::is_offered(&node).await => browser::sign_in(&node, output).await?,
         None => read_value("the API key")?.trim().to_owned(),
     };
     let login = SavedLogin { node: args.url, key };
@@ -125,21 +133,34 @@ pub fn log_out(output: Output) -> Result<ExitCode, CliError> {
     Ok(ExitCode::SUCCESS)
 }
 
+fn saved() -> Result<Option<SavedLogin>, CliError> {
+    let Some(path) = path().filter(|path| path.exists()) else {
+        return Ok(None);
+    };
+    let login = serde_json::from_str(TextFile::read(&path)?.text()).map_err(|_| {
+        CliError::Failed(format!(
+            "{} is damaged; run `troupe login` or `troupe logout`",
+            path.display()
+        ))
+    })?;
+    Ok(Some(login))
+}
+
+/// The remembered key, if the target is the remembered node.
+pub(crate) fn saved_key_for(target: &Target) -> Option<String> {
+    let login = saved().ok()??;
+    (target.node.as_ref() == Some(&login.node)).then_some(login.key)
+}
+
 /// The target with the remembered node, unless it names one itself. The remembered key goes to no other node.
 pub fn with_saved(target: &Target, output: Output) -> Result<Target, CliError> {
     let mut target = target.clone();
     if target.node.is_some() || target.data.is_some() {
         return Ok(target);
     }
-    let Some(path) = path().filter(|path| path.exists()) else {
+    let Some(login) = saved()? else {
         return Ok(target);
     };
-    let login: SavedLogin = serde_json::from_str(TextFile::read(&path)?.text()).map_err(|_| {
-        CliError::Failed(format!(
-            "{} is damaged; run `troupe login` or `troupe logout`",
-            path.display()
-        ))
-    })?;
     if hides_local_node(&target, &login) {
         output.note(&format!("using the login at {}; see `troupe logout`", login.node));
     }

@@ -15,6 +15,7 @@ use troupe_conversation::storage::incomplete_conversations;
 use troupe_documents::backup::incomplete_documents;
 use troupe_identity::access::removal_of_node_keys;
 use troupe_machine::data_dir_default;
+use troupe_packages::project::ProjectStore;
 use troupe_policy::audit::{self, NewAuditEvent};
 use troupe_protocol::{access::Principal, cluster::NodeName};
 use troupe_store::{Store, StoreError};
@@ -48,6 +49,11 @@ pub async fn run(target: &Target, args: RecoverArgs, output: Output) -> Result<E
     if incomplete_documents > 0 {
         let documents = counted(incomplete_documents, "document");
         lacking.push(format!("files of {documents}, which must then be added again"));
+    }
+    let projects = ProjectStore::missing_in(&store).map_err(|error| failed(&error))?;
+    if projects > 0 {
+        let versions = counted(projects, "deployed version");
+        lacking.push(format!("the code of {versions}, which a server may still need"));
     }
     if !lacking.is_empty() {
         output.note(&format!(

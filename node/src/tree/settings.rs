@@ -19,6 +19,7 @@ use troupe_identity::issuer::{IssuerSettings, OwnClient, ProviderKind};
 use troupe_outbound::sources::ServerSource;
 use troupe_packages::installations::Installations;
 use troupe_packages::package_locks::PackageLocks;
+use troupe_packages::project::ProjectStore;
 use troupe_policy::PolicyHandle;
 use troupe_policy::stored_results::ResultsSettings;
 use troupe_processes::process::ProcessLimits;
@@ -150,6 +151,7 @@ pub fn upstreams(
     config: &Config,
     data: &Path,
     package_locks: PackageLocks,
+    projects: ProjectStore,
     stored_lists: StoredLists,
     sessions: StoredSessions,
     servers: Arc<dyn ServerSource>,
@@ -182,6 +184,7 @@ pub fn upstreams(
         installations: Arc::new(Installations::new(data)),
         start_queue: Arc::default(),
         package_locks: Some(Arc::new(package_locks)),
+        projects: Some(projects),
         library_age_min: Duration::from_hours(24 * settings.library_age_days_min.get()),
         stored_lists: Some(Arc::new(stored_lists)),
         stored_sessions: Some(Arc::new(sessions)),

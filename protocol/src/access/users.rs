@@ -390,6 +390,21 @@ pub struct KeyScope {
     /// role `user`, no owner and no other restriction.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub scim: bool,
+    /// Permit only deploys of this server. Only administrators create such a key. It has the role `user`, no owner and no other
+    /// restriction.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub deploy: Option<DeployScope>,
+}
+
+/// The server that a key may deploy.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct DeployScope {
+    /// Name of the server when the key was created.
+    pub server: String,
+    /// Time of the server's registration, which the node sets. The key follows a rename, and no later server of the name gets it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub registered_at: Option<Timestamp>,
 }
 
 impl KeyScope {
@@ -400,15 +415,22 @@ impl KeyScope {
             && self.tools.is_empty()
             && !self.read_only
             && self.virtual_servers.is_empty()
-            && !self.scim
+            && !self.has_one_purpose()
     }
 
-    /// The scope of a key for SCIM.
-    pub fn of_scim() -> Self {
-        Self {
-            scim: true,
-            ..Self::default()
-        }
+    /// Whether the key is only for SCIM or for deploys, and calls nothing.
+    pub fn has_one_purpose(&self) -> bool {
+        self.scim || self.deploy.is_some()
+    }
+
+    /// Whether such a key has a second purpose or restriction.
+    pub fn mixes_purposes(&self) -> bool {
+        let rest = Self {
+            scim: self.scim && self.deploy.is_some(),
+            deploy: None,
+            ..self.clone()
+        };
+        self.has_one_purpose() && !rest.is_everything()
     }
 
     /// Whether the key has no restrictions.

@@ -89,6 +89,8 @@ pub enum DateSource {
     ToolSettings,
     /// The registry gives no release dates.
     NoDates,
+    /// A deployed project has a lock file.
+    LockFile,
 }
 
 impl InstalledPackage {
@@ -107,6 +109,7 @@ impl InstalledPackage {
                 format!("libraries as of its release on {date}, because it crashed with newer ones")
             }
             DateSource::ToolSettings => "libraries as of the date in the settings of npm or uv".to_owned(),
+            DateSource::LockFile => "the libraries of its lock file".to_owned(),
             DateSource::NoDates => {
                 "the newest libraries, because the registry gives no release dates".to_owned()
             }

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::catalog::Origin;
+use super::deployment::Deployment;
 use super::grpc::GrpcDescriptors;
 use super::hidden_args;
 use super::libraries::{LastUpgrade, Libraries};
@@ -91,6 +92,12 @@ pub struct Operation {
     pub libraries: Libraries,
     /// The last upgrade of a process, which can be undone.
     pub last_upgrade: Option<LastUpgrade>,
+    /// The last deploys of the server, the latest first. After an undo, the command names an earlier one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub deployments: Vec<Deployment>,
+    /// Whether the owners of a deployed server may deploy it. Their code can read the server's secrets and data.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub owners_deploy: bool,
     /// Time without calls after which a process stops, in milliseconds. Default: the process keeps running.
     pub idle_stop_ms: Option<u64>,
     /// Name or label of the nodes that may run a process. Default: all nodes.

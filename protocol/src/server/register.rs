@@ -109,6 +109,8 @@ pub struct NewServer {
     /// Whether the files that a command keeps outside its private home folders are only caches or logs, or on a disk that all nodes
     /// share. They then do not bind it to its node.
     pub only_caches: Option<bool>,
+    /// Whether the owners of a deployed server may deploy it. Their code can read the server's secrets and data.
+    pub owners_deploy: Option<bool>,
     /// Number of processes of a stateless command, each on another node: 1 to 64. Default: 1.
     pub replicas: Option<u32>,
     /// Memory in bytes above which a process of a command is restarted: at least 10000000. Default: only the node has a limit.
@@ -245,6 +247,8 @@ pub struct ServerPatch {
     /// Whether the files that a command keeps outside its private home folders are only caches or logs, or on a disk that all nodes
     /// share. They then do not bind it to its node.
     pub only_caches: Option<bool>,
+    /// Whether the owners of a deployed server may deploy it. Their code can read the server's secrets and data.
+    pub owners_deploy: Option<bool>,
     /// Number of processes of a stateless command, each on another node: 1 to 64.
     pub replicas: Option<u32>,
     /// Memory in bytes above which a process of a command is restarted: at least 10000000, or 0 for no limit of its own.

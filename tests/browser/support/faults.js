@@ -16,6 +16,8 @@ export async function giveUpOn(node, server, calls) {
   const folder = mkdtempSync(join(node.folder, "calls-"));
   const waiting = Array.from({ length: calls }, (_, index) => call(`${server}__wait_and_read`, { folder, name: `${index}` }).catch(String));
   await eventually("the calls at the server", 60_000, () => readdirSync(folder).length === calls);
+  // Callers who give up sooner accuse no server.
+  await new Promise((resolve) => setTimeout(resolve, 3_000));
   await call.cancelAll();
   await Promise.all(waiting);
 }

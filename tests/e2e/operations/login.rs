@@ -29,7 +29,16 @@ async fn commands_use_the_login_until_the_logout() {
 
     // Neither a node that a command names nor a client gets the key.
     assert!(!succeeds(&format!("user list --node {url}")).await);
-    assert!(!succeeds("client add cursor").await);
+    assert!(succeeds("client add cursor").await);
+    let entry = std::fs::read_to_string(home.path().join(".cursor/mcp.json")).unwrap();
+    assert!(
+        entry.contains(&url) && entry.contains("--client-key") && !entry.contains("trp_"),
+        "{entry}"
+    );
+    let has_key = async || node.cli(&["key", "list"]).await.ok().contains("cursor");
+    assert!(has_key().await);
+    assert!(succeeds("client remove cursor").await);
+    assert!(!has_key().await);
     let own_key = node.cli(&["key", "add", "cursor", "--json"]).await.json()["key"].take();
     assert!(succeeds(&format!("client add cursor --key {}", own_key.as_str().unwrap())).await);
     let entry = std::fs::read_to_string(home.path().join(".cursor/mcp.json")).unwrap();
@@ -60,9 +69,7 @@ async fn a_client_gets_neither_an_administrators_key_nor_an_unchecked_one() {
     }
     let login = run(home.path(), &format!("login {url} --key {}", node.key)).await;
     assert!(login.status.success(), "{login:?}");
-    for options in ["", with_key.as_str()] {
-        assert!(refusal(options, 2).await.contains("`troupe logout`"));
-    }
+    assert!(refusal(&with_key, 2).await.contains("leave it out"));
     node.kill().await;
     refusal(&with_key, 3).await;
 }

@@ -16,6 +16,7 @@
 //! | `sh waits` | Keeps running in another terminal, and must have succeeded at the end of the page |
 
 mod blocks;
+mod deploy;
 mod machine;
 
 use std::path::Path;
@@ -62,7 +63,7 @@ async fn the_examples_of_all_other_pages_run() {
     let blocks = pages.iter().filter_map(|(_, page)| steps(page).ok());
     let count = blocks.flatten().count();
     assert!(count > 60, "only {count} blocks were found");
-    pages.retain(|(path, _)| !path.ends_with(TUTORIAL));
+    pages.retain(|(path, _)| !path.ends_with(TUTORIAL) && !path.ends_with(deploy::PAGE));
     if let Ok(name) = std::env::var("PAGE") {
         pages.retain(|(path, _)| path.ends_with(format!("{name}.md")));
         assert!(!pages.is_empty(), "there is no page {name}");

@@ -56,6 +56,7 @@ export function packageInWords({ name, version, libraries_as_of, date_source = "
     fallback: `libraries as of its release on ${date}, because it crashed with newer ones`,
     tool_settings: "libraries as of the date in the settings of npm or uv",
     no_dates: "the newest libraries, because the registry gives no release dates",
+    lock_file: "the libraries of its lock file",
   }[date_source];
   const passedOver = newer_version ? ` Version ${newer_version} is newer, and was passed over.` : "";
   return `${version ? `${name} ${version}` : "A package from a URL"}, with ${libraries}.${passedOver}`;

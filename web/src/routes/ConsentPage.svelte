@@ -2,6 +2,7 @@
   // Asks the signed-in person whether an MCP client may connect. The node checks the request; this page only shows its result.
   import { router } from "svelte-spa-router";
   import { post } from "$lib/api";
+  import { attention } from "$lib/attention.svelte";
   import { Resource } from "$lib/resource.svelte";
   import { askedFor, session } from "$lib/session.svelte";
   import type { Consent, ConsentAnswer } from "$lib/types";
@@ -11,14 +12,11 @@
   import Logo from "../components/Logo.svelte";
   import Problem from "../components/Problem.svelte";
 
-  /** Longer than a double click, whose second half another site could direct at "Allow". */
-  const ATTENTION_MS = 800;
   const BUILTIN_SERVER = "troupe";
 
   const query = new URLSearchParams(router.querystring ?? "").get("query") ?? "";
   const consent = new Resource<Consent>();
-  let isInFront = $state(false);
-  let isSeen = $state(false);
+  const reader = attention(() => Boolean(consent.data));
   let busy = $state(false);
   let isReadOnly = $state(false);
   let isChoosing = $state(false);
@@ -27,28 +25,13 @@
   let answered = $state.raw<{ isApproved: boolean; staysOpen: boolean } | null>(null);
 
   askedFor.take();
-  noteFocus();
   check();
-
-  $effect(() => {
-    if (!isInFront || !consent.data) return;
-    const timer = setTimeout(() => (isSeen = true), ATTENTION_MS);
-    return () => {
-      clearTimeout(timer);
-      isSeen = false;
-    };
-  });
-
-  function noteFocus() {
-    isInFront = document.visibilityState === "visible" && document.hasFocus();
-  }
 
   function check() {
     void consent.load((signal) => post<Consent>("/consent/check", { query, is_approved: false }, { signal }));
   }
 
   function regainFocus() {
-    noteFocus();
     // Another tab may have signed in as someone else.
     if (!answered) void session.load();
   }
@@ -71,8 +54,7 @@
 </script>
 
 <svelte:head><title>Connect a client · Troupe</title></svelte:head>
-<svelte:window onfocus={regainFocus} onblur={() => (isInFront = false)} />
-<svelte:document onvisibilitychange={noteFocus} />
+<svelte:window onfocus={regainFocus} />
 <main class="grid h-full place-items-center overflow-y-auto p-4">
   <div class="w-full max-w-md min-w-0 wrap-anywhere">
     <div class="mb-6 flex flex-col items-center gap-3 text-center">
@@ -132,7 +114,7 @@
           {#if error}<Problem {error} />{/if}
           <div class="flex gap-3">
             <button type="button" class="btn flex-1" disabled={busy} onclick={() => answer(false)}>Deny</button>
-            <button type="button" class="btn btn-primary flex-1" disabled={busy || !isSeen || (isChoosing && chosen.length === 0)} onclick={() => answer(true)}>Allow</button>
+            <button type="button" class="btn btn-primary flex-1" disabled={busy || !reader.isPaid || (isChoosing && chosen.length === 0)} onclick={() => answer(true)}>Allow</button>
           </div>
         {/if}
       {/if}

@@ -92,7 +92,7 @@ pub enum BackupError {
     /// The files of documents.
     #[error(transparent)]
     Documents(#[from] DocumentError),
-    #[error("cannot read a file of a chat ({0}); repeat the backup")]
+    #[error("cannot read a file of a chat or a deployed server ({0}); repeat the backup")]
     ChatFile(BlobError),
     #[error(
         "the backup is restored, but not safe from the loss of this node ({0}); run `troupe restore` again"

@@ -21,6 +21,7 @@ use troupe_runtime::NoMessage;
 const REFRESH_INTERVAL: Duration = Duration::from_secs(3_600);
 /// The whole list of a large registry is read less often than its changes.
 const WHOLE_INTERVAL: Duration = Duration::from_secs(24 * 3_600);
+const TIDY_INTERVAL: Duration = Duration::from_hours(1);
 const SMALL_ENTRIES_MAX: u32 = 1_000;
 const POLL_INTERVAL: Duration = Duration::from_secs(60);
 /// The pauses between the steps of a first reading, and after a step that failed.
@@ -51,6 +52,7 @@ impl Actor for CatalogsActor {
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
         ctx.spawn_untraced("follow the catalogues", self.clone().follow_changes());
         ctx.spawn_untraced("refresh the catalogues", self.clone().refresh_when_due());
+        ctx.spawn_untraced("remove unused code", self.clone().tidy_projects());
         Ok(())
     }
 
@@ -64,6 +66,15 @@ impl Actor for CatalogsActor {
 }
 
 impl CatalogsActor {
+    async fn tidy_projects(self) {
+        loop {
+            tokio::time::sleep(TIDY_INTERVAL).await;
+            if self.catalogs.parts.cluster.leads() {
+                self.catalogs.tidy_projects().await;
+            }
+        }
+    }
+
     async fn follow_changes(self) {
         let mut changes = self
             .catalogs

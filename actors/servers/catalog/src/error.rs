@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use troupe_blobs::BlobError;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::sandbox::SandboxRefusal;
 use troupe_protocol::server::ServerName;
@@ -46,6 +47,8 @@ pub enum CatalogError {
     #[error(transparent)]
     Registry(#[from] RegistryError),
     #[error(transparent)]
+    Blob(#[from] BlobError),
+    #[error(transparent)]
     Store(#[from] StoreError),
     #[error(transparent)]
     Write(#[from] WriteError),
@@ -82,6 +85,7 @@ impl Coded for CatalogError {
             Self::NotTakenBack { cause, .. } => cause.code(),
             Self::Refused { error, .. } => error.code(),
             Self::Registry(error) => error.code(),
+            Self::Blob(error) => error.code(),
             Self::Store(error) => error.code(),
             Self::Write(error) => error.code(),
         }

@@ -263,7 +263,7 @@ impl CatalogInstaller {
         })
     }
 
-    async fn test_new(&self, installation: &Installation) -> Result<(), CatalogError> {
+    pub(super) async fn test_new(&self, installation: &Installation) -> Result<(), CatalogError> {
         let mut verdict = self.test(installation, TestFiles::Empty).await?;
         if let TestVerdict::MayChangePaths(_) = verdict {
             verdict = self.test(installation, TestFiles::FirstStart).await?;

@@ -8,6 +8,7 @@
 //! - `draft`: a new copy; `copy`: reading one; `index`: its search; `copies`: the files of this node; `builtin`: the recipes
 //! - `browse`: entries and warnings; `names`: short names; `version_check`: newer versions, also of packages from no catalogue
 //! - `installer`: installing and testing; `upgrade`: planning an upgrade; `switch`: carrying it out, or going back
+//! - `deploy`: a team's own code as a server, with the same test and switch
 //! - `checked_change`: another command or URL, which goes back if the server does not start; `checked_import`: those of an import
 //! - `requests`: what users ask for; `setup`: catalogues as a setup has them
 //!
@@ -20,6 +21,7 @@ mod checked_change;
 mod checked_import;
 mod copies;
 mod copy;
+mod deploy;
 mod draft;
 mod error;
 mod index;

@@ -3,6 +3,10 @@
 use std::path::Path;
 
 use troupe_protocol::server::Transport;
+use troupe_protocol::server::deployment::short_code;
+
+/// With the SHA-256 of its archive, this names a deployed project in place of a package.
+const PROJECT: &str = "project:";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PackageTool {
@@ -11,6 +15,16 @@ pub enum PackageTool {
 }
 
 impl PackageTool {
+    /// The program and arguments that run this command in a deployed project.
+    pub fn project_line(self, code: &str, command: &[String]) -> (String, Vec<String>) {
+        let (runner, selector) = match self {
+            Self::Npm => ("npx", "--package"),
+            Self::Uv => ("uvx", "--from"),
+        };
+        let package = [selector.to_owned(), format!("{PROJECT}{code}")];
+        (runner.to_owned(), [&package, command].concat())
+    }
+
     /// The program that installs for this `npx` or `uvx`.
     pub fn beside(self, command: &str) -> String {
         let name = match self {
@@ -152,6 +166,16 @@ impl PackageRunner {
         ))
     }
 
+    /// The SHA-256 of the deployed project that this runs, if it runs one.
+    pub fn project(&self) -> Option<&str> {
+        self.packages.first()?.strip_prefix(PROJECT)
+    }
+
+    /// The same for a server's transport.
+    pub fn project_of(transport: Option<&Transport>) -> Option<String> {
+        Self::of_transport(transport)?.project().map(str::to_owned)
+    }
+
     /// The first package; `None` if it is named by a URL or a path.
     pub fn package(&self) -> Option<NamedPackage<'_>> {
         let wanted = self.packages.first()?;
@@ -176,6 +200,9 @@ impl PackageRunner {
 
     /// The version of the first package, if the command line names one version, and no range or tag.
     pub fn pinned_version(&self) -> Option<&str> {
+        if let Some(code) = self.project() {
+            return Some(short_code(code));
+        }
         let version = version_in(self.packages.first()?);
         let is_pinned = match self.tool {
             PackageTool::Npm => semver::Version::parse(version).is_ok(),

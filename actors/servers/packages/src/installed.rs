@@ -18,8 +18,9 @@ use troupe_sandbox::{LaunchRequest, copy_missing};
 
 use super::versions;
 use crate::installation::folder::{InstallationFolder, InstallationRecord};
-use crate::installation::{Installation, Interpreter, LibraryDate, WantedVersions, python_folder};
+use crate::installation::{Installation, Interpreter, LibraryDate, WantedVersions, project, python_folder};
 use crate::package_locks::{PackageLock, PackageLocks};
+use crate::project::ProjectStore;
 use troupe_server_log::LogRing;
 
 const LOCK_AGAIN_AFTER: Duration = Duration::from_millis(100);
@@ -44,6 +45,7 @@ pub struct InstallDestination {
     pub packages: PathBuf,
     /// `None` if the versions concern no other node.
     pub locks: Option<Arc<PackageLocks>>,
+    pub projects: Option<ProjectStore>,
     pub is_trial: bool,
     pub libraries: Libraries,
     pub library_age_min: Duration,
@@ -56,6 +58,8 @@ pub struct InstalledFiles {
     /// The date to try if the server crashes.
     pub fallback_date: Option<Timestamp>,
     program: PathBuf,
+    /// The working directory and the folder of programs of a deployed project.
+    project: Option<(PathBuf, PathBuf)>,
     interpreters: Vec<PathBuf>,
     _in_use: File,
 }
@@ -119,6 +123,8 @@ impl InstallDestination {
             lock.package
                 .get_or_insert_with(|| versions::package_in(runner, &lock.text));
         }
+        let is_project = runner.project().is_some();
+        let project = is_project.then(|| project::folders(runner.tool, &installation.folder.0));
         let confirmation = InstallConfirmation {
             destination: self,
             folder: installation.folder,
@@ -129,6 +135,7 @@ impl InstallDestination {
             confirmation: Arc::new(confirmation),
             fallback_date,
             program,
+            project,
             interpreters: installation.interpreters,
             _in_use: in_use,
         })
@@ -231,7 +238,7 @@ impl InstallDestination {
             Some(lock) => WantedVersions::Locked(lock),
             None => WantedVersions::AsOf(self.date()),
         };
-        let (program, resolution) = installation.install(versions).await?;
+        let (program, resolution) = installation.install(versions, self.projects.as_ref()).await?;
         installation.folder.write_record(&InstallationRecord {
             interpreter: Some(Interpreter::of(installation).await?),
             resolution,
@@ -251,7 +258,15 @@ impl InstalledFiles {
         request.package = Some(folder.clone());
         request.python_folder = python_folder(folder);
         let path = request.env.entry("PATH".to_owned()).or_default();
-        *path = format!("{}:{path}", request.program.parent().unwrap_or(folder).display());
+        if let Some((sources, programs)) = &self.project {
+            *path = format!("{}:{path}", programs.display());
+            request.program = which::which_in(&self.program, Some(&*path), sources).map_err(|_| {
+                io::Error::other(format!("the project has no program {}", self.program.display()))
+            })?;
+            request.cwd.get_or_insert_with(|| sources.clone());
+        } else {
+            *path = format!("{}:{path}", request.program.parent().unwrap_or(folder).display());
+        }
 
         let of_scripts = self.confirmation.folder.of_scripts();
         if !of_scripts.exists() {

@@ -18,7 +18,7 @@
 //! - `setup`: servers as a setup has them, and many changes as one batch
 //! - `dependents`: what else is stored under a server's name; `soft_deleted`: where removals keep it
 //! - `accounts`: what it knows of personal accounts; `former_definitions`: the way back to what has worked
-//! - [`install`]: an entry of a catalogue as a server
+//! - [`install`]: an entry of a catalogue as a server; `deployment`: the settings of a server that runs a team's code
 //! - [`proposal`]: the permissions that paths and URLs propose; [`recipe`]: what recipes add; [`sandbox_warnings`]: what is lacking
 //! - [`server_data`]: the folders of recipes without the sandbox, which no change may hide
 //! - [`package_locks`]: the installed versions; [`package_change`]: the undo of a changed package
@@ -32,6 +32,7 @@ pub mod accounts;
 mod answer_within;
 mod data_path;
 mod dependents;
+mod deployment;
 mod draft;
 mod erasure;
 mod error;

@@ -122,6 +122,9 @@ impl RegistryView {
         if audience != Audience::Administrators {
             operation.ca_certificate = None;
             operation.origin = None;
+            for deployment in &mut operation.deployments {
+                deployment.command.clear();
+            }
             if let Some(last) = &mut operation.last_upgrade {
                 last.former_command = None;
             }

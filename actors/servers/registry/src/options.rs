@@ -8,7 +8,7 @@ use crate::draft::check::{
 };
 use crate::error::RegistryError;
 use crate::placement::PlacementSettings;
-use crate::{answer_within, process};
+use crate::{answer_within, deployment, process};
 
 pub(crate) fn of_new(new: &NewServer) -> ServerPatch {
     ServerPatch {
@@ -26,6 +26,7 @@ pub(crate) fn of_new(new: &NewServer) -> ServerPatch {
         idle_stop_ms: new.idle_stop_ms,
         stateless: new.stateless,
         only_caches: new.only_caches,
+        owners_deploy: new.owners_deploy,
         replicas: new.replicas,
         memory_bytes_max: new.memory_bytes_max,
         token_audience: new.token_audience.clone(),
@@ -81,6 +82,7 @@ pub(crate) fn apply(operation: &mut Operation, patch: &ServerPatch) -> Result<()
     if let Some(calls_max) = patch.calls_max {
         operation.calls_max = checked_calls_max(Some(calls_max))?;
     }
+    deployment::change(operation, patch.owners_deploy)?;
     change_as_is(operation, patch.as_is)
 }
 

@@ -130,6 +130,7 @@ impl RegistryDraft {
             on: operation.on,
             stateless: operation.stateless.then_some(true),
             only_caches: operation.only_caches.then_some(true),
+            owners_deploy: operation.owners_deploy.then_some(true),
             replicas: operation.replicas,
             memory_bytes_max: operation.memory_bytes_max,
             origin: operation
@@ -263,6 +264,7 @@ impl RegistryDraft {
             let former = &known.operation;
             operation.owner = former.owner.clone();
             operation.restarted_at = former.restarted_at;
+            crate::deployment::keep_code(operation, former);
             placement::follow_transport(operation, Some(former));
             if let Some(entry) = known.entry() {
                 self.dates.keep_lock(operation, &entry);

@@ -9,7 +9,7 @@ use clap::Subcommand;
 use serde_json::json;
 use troupe_machine::is_container;
 use troupe_protocol::{
-    access::{ClientFit, KeyInfo, KeyScope, NewKey, Role, ToolsShown},
+    access::{ClientFit, DeployScope, KeyInfo, KeyScope, NewKey, Role, ToolsShown},
     api::{CreatedKey, LoginLink, PAGE_ITEMS_MAX, Page},
     time::Timestamp,
 };
@@ -71,6 +71,15 @@ pub enum KeyCommand {
             help_heading = "Restrictions"
         )]
         scim: bool,
+        /// Restrict the key to `troupe server deploy` of this server, for a CI. The code that it deploys can read the server's
+        /// secrets and data.
+        #[arg(
+            long,
+            value_name = "SERVER",
+            conflicts_with_all = ["user", "mine", "servers", "only_tools", "read_only", "virtual_servers", "scim"],
+            help_heading = "Restrictions"
+        )]
+        deploy: Option<String>,
         /// Tools that MCP clients see at /mcp. full: all tools; search: only find_tools and call_tool, with which the
         /// client finds and calls all other tools.
         #[arg(
@@ -165,6 +174,7 @@ pub async fn run(
             read_only,
             virtual_servers,
             scim,
+            deploy,
             expires,
         } => {
             let only_tools = tool_name::patterns(client, &only_tools, &servers).await?;
@@ -184,6 +194,10 @@ pub async fn run(
                     read_only,
                     virtual_servers,
                     scim,
+                    deploy: deploy.map(|server| DeployScope {
+                        server,
+                        registered_at: None,
+                    }),
                 },
                 expires_at: expires,
                 ..NewKey::new(name.clone(), role)
@@ -199,7 +213,8 @@ pub async fn run(
             let made = client.post(&["keys"], &new).await?;
             output.note(&format!("key for {name} (role: {role}), shown only once:"));
             let url = made["url"].as_str().map(str::to_owned);
-            let is_for_program = made["user"].is_null() && role == Role::User && !mine && !scim;
+            let is_for_program =
+                made["user"].is_null() && role == Role::User && !mine && !new.scope.has_one_purpose();
             output.show(made, |made: CreatedKey| made.key)?;
             if let Some(url) = url {
                 let scope = if is_of_container_host(client, &url) {
@@ -209,6 +224,8 @@ pub async fn run(
                 };
                 let addresses = if scim {
                     format!("enter this key at your identity provider, with the SCIM address {url}/scim/v2")
+                } else if new.scope.deploy.is_some() {
+                    format!("in the CI, set TROUPE_KEY to this key, and TROUPE_NODE to {url}")
                 } else {
                     describe_addresses(&url, virtual_servers)
                 };
@@ -374,6 +391,12 @@ fn describe_scope(scope: &KeyScope) -> String {
         .chain(read_only)
         .chain(addresses)
         .chain(scope.scim.then(|| "/scim/v2".to_owned()))
+        .chain(
+            scope
+                .deploy
+                .iter()
+                .map(|deploy| format!("deploys {}", deploy.server)),
+        )
         .collect();
     or_dash((!parts.is_empty()).then(|| parts.join(", ")))
 }

@@ -1,5 +1,5 @@
-//! The key that `troupe client add` creates for a client. It lies beside `admin.key`, and the entry names only its ID: people
-//! share and commit the files of clients.
+//! The key that `troupe client add` creates for a client. It lies beside `admin.key`, or beside the login at another node. The entry
+//! names only its ID: people share and commit the files of clients.
 
 use std::{fs, path::PathBuf};
 
@@ -23,7 +23,20 @@ const ENTRY_AND_TOOL_CHARS_MAX: u32 = 57;
 const NAMES_MAX: u32 = 100;
 
 fn path(target: &Target, id: KeyId) -> Result<PathBuf, CliError> {
-    Ok(data_folder(target)?.join(format!("client-{id}.key")))
+    let folder = match (&target.node, &target.data, troupe_machine::login_folder()) {
+        (Some(_), None, Some(of_login)) => of_login,
+        _ => data_folder(target)?,
+    };
+    Ok(folder.join(file_name(id)))
+}
+
+fn file_name(id: KeyId) -> String {
+    format!("client-{id}.key")
+}
+
+/// Whether the key was created with `troupe login`.
+pub fn is_of_login(id: KeyId) -> bool {
+    troupe_machine::login_folder().is_some_and(|folder| folder.join(file_name(id)).exists())
 }
 
 /// The target with the client's key.
@@ -79,7 +92,7 @@ pub async fn create(target: &Target, name: &str, entry: &str) -> Result<KeyId, C
 pub async fn revoke(target: &Target, id: KeyId, output: Output) {
     let was_here = path(target, id).is_ok_and(|path| fs::remove_file(path).is_ok());
     let mut target = target.clone();
-    target.key = None; // --key may be the entry's next key, which cannot revoke others
+    target.key = crate::login::saved_key_for(&target); // --key may be the entry's next key, which cannot revoke others
     let revoked = async { Client::find(&target)?.delete(&["keys", &id.to_string()]).await };
     if let Err(error) = revoked.await
         && !(was_here && error.has_code(Code::KeyNotFound))

@@ -1,9 +1,10 @@
-//! `troupe server …`; `import`, `log`, `login` and `set` have files of their own, and so have the options of `grpc`.
+//! `troupe server …`; `deploy`, `import`, `log`, `login` and `set` have files of their own, and so have the options of `grpc`.
 //!
 //! `start` waits for a server that is starting, `process` has the options of the sandbox, `placement` those of nodes,
 //! `move` and `revert-files`, and `words` prints servers.
 
 mod answer_within;
+mod deploy;
 pub mod grpc;
 pub(super) mod headings;
 mod import;
@@ -27,7 +28,9 @@ use http::Method;
 use serde_json::{Value, json};
 use troupe_protocol::{
     health::{HealthReport, HealthStatus, TestReport},
-    server::{Accounts, McpGeneration, NewServer, OpenApiSource, ServerDetail, Sharing, TransportKind},
+    server::{
+        Accounts, ClearText, McpGeneration, NewServer, OpenApiSource, ServerDetail, Sharing, TransportKind,
+    },
     text::decode_unicode,
     text::escaped,
 };
@@ -55,6 +58,12 @@ pub enum ServerCommand {
     /// The command fails if the server does not start. The server stays, so that you can read its log and correct it. A
     /// server that needs a login is no failure.
     Add(AddArgs),
+    /// Deploy a Python or Node.js project from a folder. It runs in the sandbox, on any node.
+    ///
+    /// The command sends the files that Git would track, except those that look like secrets. An administrator's first deploy
+    /// creates the server, with --env and the permissions of its sandbox. A later version is tested before it takes calls; if it
+    /// fails, the former one goes on serving.
+    Deploy(deploy::DeployArgs),
     /// List servers.
     #[command(alias = "ls")]
     List(ListArgs),
@@ -162,7 +171,7 @@ pub struct AddArgs {
     ///
     /// ${caller:name} inserts the name of the user; `key:NAME` for a key without a user, `anonymous` without
     /// credentials, and `troupe:node` for Troupe's own requests. Characters other than ASCII letters, digits and -_.@:+
-    /// are percent-encoded.
+    /// are percent-encoded. ${caller:groups} inserts the user's groups in the same way, separated by commas.
     #[arg(long = "header", value_name = "NAME=VALUE", value_parser = header_value, conflicts_with = "command")]
     headers: Vec<(String, String)>,
     /// Environment variable for COMMAND, such as LOG_LEVEL=debug; can be repeated. Troupe stores the value encrypted.
@@ -330,6 +339,13 @@ fn accounts(text: &str) -> Result<Accounts, String> {
     text.parse().map_err(|_| "expected shared or personal".to_owned())
 }
 
+fn templates(pairs: Vec<(String, String)>) -> BTreeMap<String, ClearText> {
+    pairs
+        .into_iter()
+        .map(|(key, value)| (key, value.into()))
+        .collect()
+}
+
 pub(super) fn key_value(text: &str) -> Result<(String, String), String> {
     match text.split_once('=') {
         Some((key, value)) if !key.is_empty() => Ok((key.to_owned(), value.to_owned())),
@@ -353,6 +369,7 @@ pub async fn run(
 ) -> Result<ExitCode, CliError> {
     match command {
         ServerCommand::Add(args) => add(client, readers, args, output).await,
+        ServerCommand::Deploy(args) => deploy::run(client, args, output).await,
         ServerCommand::Test(args) => test(client, readers, args, output).await,
         ServerCommand::List(args) => list(client, args, output).await,
         ServerCommand::Show { name } => {
@@ -424,12 +441,6 @@ impl AddArgs {
         let openapi = openapi_document::source(self.openapi.as_deref(), readers, output).await?;
         local_files::resolve(client, &mut self.command, &mut self.env, &mut self.cwd, output);
         let mut words = self.command.into_iter();
-        let templates = |pairs: Vec<(String, String)>| -> BTreeMap<_, _> {
-            pairs
-                .into_iter()
-                .map(|(key, value)| (key, value.into()))
-                .collect()
-        };
         let credentials = self.secrets.into_iter();
         let credentials = credentials.map(|(scheme, value)| (scheme, Some(value.into())));
         Ok(NewServer {

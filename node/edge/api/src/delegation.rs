@@ -3,7 +3,8 @@
 use troupe_edge::{ApiError, ApiResult};
 use troupe_protocol::access::{Delegation, NewAccessRule, Principal, Role};
 use troupe_protocol::error::Code;
-use troupe_protocol::server::ServerPatch;
+use troupe_protocol::server::catalog::Upgrade;
+use troupe_protocol::server::{ServerName, ServerPatch};
 
 use crate::state::ApiState;
 
@@ -59,6 +60,40 @@ impl ApiState {
     /// The servers to which the principal's view of the access rules is restricted; `None` if the principal reads all rules.
     pub(crate) fn readable_servers(&self, principal: &Principal) -> Option<Delegation> {
         Some(self.delegation(principal)).filter(|own| !own.audits && !principal.may(Role::Admin))
+    }
+
+    /// The refusal of a principal who may not deploy this server.
+    pub(crate) fn refuse_deploy(&self, principal: &Principal, server: &ServerName) -> ApiError {
+        let detail = if self.owns(principal, server.as_str()) {
+            format!(
+                "the owners of {server} may not deploy it; an administrator allows that with `troupe server set {server} --owners-deploy`"
+            )
+        } else {
+            format!("the {} may not deploy {server}", principal.describe())
+        };
+        ApiError::new(Code::Forbidden, detail)
+    }
+
+    /// Refuses an owner's upgrade, unless it takes back a deploy that the owner could make.
+    pub(crate) fn check_upgrade(
+        &self,
+        principal: &Principal,
+        name: &ServerName,
+        request: &Upgrade,
+    ) -> ApiResult<()> {
+        if principal.may(Role::Admin) {
+            return Ok(());
+        }
+        let server = self.registry.view().get(name.as_str());
+        if !server.is_some_and(|server| self.may_deploy(principal, &server)) {
+            return Err(self.refuse_deploy(principal, name));
+        }
+        let has_other_change = request.libraries || request.sandbox.is_some() || !request.values.is_empty();
+        if has_other_change || !(request.undo || request.restore_files) {
+            let detail = "owners can only undo a deploy; use --undo without other changes";
+            return Err(ApiError::new(Code::Forbidden, detail));
+        }
+        Ok(())
     }
 
     /// Refuses a change of a rule that reaches beyond the servers of an owner.

@@ -222,7 +222,7 @@ fn admit(
         refuse_forgery(request.method(), headers)?;
     }
     state.check_vouched(&caller.principal)?;
-    state.confine_scim_key(&caller.principal, request.uri().path())?;
+    state.confine_key(&caller.principal, request.uri().path())?;
     check_address(state, request.uri().path(), &caller.principal)?;
     check_role(state, access, request, caller).map(Some)
 }

@@ -28,6 +28,8 @@ pub enum Delegates {
     Planners,
     /// Not a group: keys that were created for SCIM.
     ScimKeys,
+    /// The owners of the server in the path, and keys that were created for deploys. The handler checks their grant.
+    Deployers,
 }
 
 impl Delegates {
@@ -38,6 +40,7 @@ impl Delegates {
             Self::OwnersAndAuditors => "the server's owners and auditors",
             Self::Planners => "planners",
             Self::ScimKeys => "SCIM keys",
+            Self::Deployers => "the server's owners and deploy keys",
         }
     }
 }
@@ -101,6 +104,7 @@ const ADMIN_OR_OWNER: RouteAccess = RouteAccess::Delegated(Role::Admin, Delegate
 const ADMIN_OR_AUDITOR: RouteAccess = RouteAccess::Delegated(Role::Admin, Delegates::Auditors);
 const ADMIN_OR_PLANNER: RouteAccess = RouteAccess::Delegated(Role::Admin, Delegates::Planners);
 const ADMIN_OR_SCIM_KEY: RouteAccess = RouteAccess::Delegated(Role::Admin, Delegates::ScimKeys);
+const ADMIN_OR_DEPLOYER: RouteAccess = RouteAccess::Delegated(Role::Admin, Delegates::Deployers);
 const READER_OF_RULES: RouteAccess = RouteAccess::Delegated(Role::Admin, Delegates::OwnersAndAuditors);
 
 pub const RULES: &[RouteRule] = &[
@@ -204,7 +208,8 @@ pub const RULES: &[RouteRule] = &[
     scoped("POST", "/api/v1/servers/{name}/tools/{tool}/call", USER),
     scoped("POST", "/api/v1/servers/{name}/resources/read", USER),
     scoped("POST", "/api/v1/servers/{name}/prompts/{prompt}/get", USER),
-    rule("POST", "/api/v1/servers/{name}/upgrade", ADMIN),
+    rule("POST", "/api/v1/servers/{name}/upgrade", ADMIN_OR_OWNER), // owners only undo a deploy
+    scoped("POST", "/api/v1/servers/{name}/deploy", ADMIN_OR_DEPLOYER),
     scoped("GET", "/api/v1/sandbox", OPERATOR),
     // the setup as files
     rule("GET", "/api/v1/setup", ADMIN_OR_PLANNER),

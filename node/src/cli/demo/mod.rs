@@ -17,13 +17,13 @@ use std::{
     fmt::Display,
     io::{self, IsTerminal},
     net::SocketAddr,
-    process::{ExitCode, Stdio},
+    process::ExitCode,
     time::Duration,
 };
 
 use clap::{CommandFactory, parser::ValueSource};
 use serde_json::json;
-use tokio::{process::Command, time::Instant};
+use tokio::time::Instant;
 use troupe_client::client::Client;
 use troupe_client::error::CliError;
 use troupe_client::output::{Output, quoted};
@@ -103,7 +103,7 @@ async fn show(sandbox: &Sandbox, listen: Option<SocketAddr>, models: &DemoModels
     OUTPUT.show(json!(text), |text: String| text)?;
     if io::stdout().is_terminal() {
         // A link works once: the printed one stays valid.
-        open_in_browser(&console_link(&admin).await?);
+        troupe_client::system::open_in_browser(&console_link(&admin).await?);
     }
     tokio::select! {
         ended = nodes.keep_running() => ended,
@@ -180,25 +180,6 @@ Press Ctrl-C to end the demo and delete its data.",
         models_folder = models.folder.display(),
         restart_s = RESTART_AFTER.as_secs(),
     )
-}
-
-fn open_in_browser(url: &str) {
-    let is_set = |name: &str| env::var_os(name).is_some_and(|value| !value.is_empty());
-    let opener = if cfg!(target_os = "macos") && !is_set("SSH_CONNECTION") {
-        "open"
-    } else if is_set("DISPLAY") || is_set("WAYLAND_DISPLAY") {
-        "xdg-open"
-    } else {
-        return;
-    };
-    // If this fails, the person has the printed link. Ctrl-C must not reach the browser.
-    let _ = Command::new(opener)
-        .arg(url)
-        .stdin(Stdio::null())
-        .stdout(Stdio::null())
-        .stderr(Stdio::null())
-        .process_group(0)
-        .spawn();
 }
 
 /// Names the step that failed.

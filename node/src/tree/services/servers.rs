@@ -9,6 +9,7 @@ use troupe_connections::upstream::{StoredLists, StoredSessions, UpstreamsHandle}
 use troupe_monitoring::events::{AuditReceiver, EventsHandle};
 use troupe_outbound::sources::ServerSource;
 use troupe_packages::package_locks::PackageLocks;
+use troupe_packages::project::ProjectStore;
 use troupe_placement::{PlacementDependencies, PlacementHandle};
 use troupe_policy::{approvals::ApprovalsHandle, guards::GuardsHandle, read_marks::ReadMarks};
 use troupe_protocol::server::ServerName;
@@ -180,6 +181,7 @@ fn upstreams(
         config,
         store.folder(),
         package_locks,
+        ProjectStore::new(store, &ground.blobs),
         lists,
         sessions,
         Arc::clone(&servers),

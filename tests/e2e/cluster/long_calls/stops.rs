@@ -107,7 +107,9 @@ async fn a_drain_that_waits_for_a_call_holds_up_no_other_server() {
     let plain = concat!(env!("CARGO_MANIFEST_DIR"), "/servers/plain.mjs");
     let runner = &cluster.nodes[1];
     for server in ["busy", "other"] {
-        runner.add_server_with(server, &[], &["node".to_owned(), plain.to_owned()]).await;
+        runner
+            .add_server_with(server, &["--stateless"], &["node".to_owned(), plain.to_owned()])
+            .await;
         node.cli(&["server", "move", server, &name]).await.ok();
     }
     let call = async |server: &str, tool: &str| {
@@ -122,12 +124,18 @@ async fn a_drain_that_waits_for_a_call_holds_up_no_other_server() {
         .await;
         let other = async {
             eventually("the drain's wait", SETTLED_WITHIN, async || {
-                runner.log().contains("waiting for the running calls").then_some(())
+                runner
+                    .log()
+                    .contains("waiting for the running calls")
+                    .then_some(())
             })
             .await;
             call("other", "root").await;
             let status = cluster.status(0).await.to_string();
-            assert!(!status.contains("draining"), "the call has waited for the hand-over: {status}");
+            assert!(
+                !status.contains("draining"),
+                "the call has waited for the hand-over: {status}"
+            );
         };
         let command = ["node", "drain", &name];
         let (drained, ()) = tokio::join!(node.cli(&command), other);

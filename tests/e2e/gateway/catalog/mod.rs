@@ -2,6 +2,7 @@
 
 mod confinement;
 mod costs;
+mod deploy;
 mod following;
 mod idle;
 mod inside;

@@ -182,7 +182,7 @@ async fn give_up(node: &Node, upstream: &HttpUpstream) {
         })
         .await;
         // Callers who give up sooner accuse no server.
-        tokio::time::sleep(Duration::from_secs(5)).await;
+        tokio::time::sleep(Duration::from_secs(3)).await;
     };
     tokio::select! {
         answers = join_all(calls) => panic!("{answers:?}"),

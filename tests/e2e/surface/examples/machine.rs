@@ -16,7 +16,7 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 use troupe_tests::node::free_address;
 use troupe_tests::parts::CommandLine;
-use troupe_tests::{Node, NodeOptions, binary, eventually, files, parts};
+use troupe_tests::{ClusterOptions, Node, NodeOptions, binary, eventually, files, parts};
 
 use super::blocks::edited;
 use super::blocks::{Ending, Run, Step, missing_line};
@@ -37,7 +37,8 @@ pub struct Machine {
     /// The processes end before their folder is deleted.
     processes: Vec<Child>,
     waiting: Vec<Child>,
-    node: Option<Node>,
+    /// The reader's commands go to the first.
+    pub nodes: Vec<Node>,
     home: TempDir,
     path: String,
     /// What stands in the manual, and what stands for it here.
@@ -66,7 +67,7 @@ impl Machine {
         let programs = home.path().join("bin");
         let mut path = install_programs(&programs)?;
         // The sandbox installs a package with the real program.
-        if text.contains("catalog install") {
+        if text.contains("catalog install") || text.contains("server deploy") {
             fs::remove_file(programs.join("uvx")).unwrap();
             path = format!("{path}:{}", parts::sandbox()?.display());
         }
@@ -74,7 +75,7 @@ impl Machine {
         let mut machine = Self {
             processes: Vec::new(),
             waiting: Vec::new(),
-            node: None,
+            nodes: Vec::new(),
             home,
             path,
             places: vec![("https://shop.example.com".to_owned(), shop_url)],
@@ -91,7 +92,9 @@ impl Machine {
                 machine.places.push((there.to_owned(), format!("{url}{path}")));
             }
         }
-        if !matches!(steps.first(), Some(Step::Terminal(text)) if !text.contains("--join")) {
+        if text.contains("server deploy") {
+            machine.start_cluster().await;
+        } else if !matches!(steps.first(), Some(Step::Terminal(text)) if !text.contains("--join")) {
             machine.start_node(&text).await;
         }
         for port in 7500..7600 {
@@ -122,10 +125,17 @@ impl Machine {
         self.places
             .push((DEFAULT_ADDRESS.to_owned(), node.listen.to_string()));
         self.places.push(("trp_…".to_owned(), node.key.clone()));
-        self.node = Some(node);
+        self.nodes.push(node);
     }
 
-    fn work(&self) -> PathBuf {
+    async fn start_cluster(&mut self) {
+        let options = ClusterOptions::default().real_access_default();
+        let cluster = options.environment("PATH", &self.path).start(3).await;
+        cluster.nodes[0].cli(&["user", "add", "ada"]).await.ok();
+        self.nodes = cluster.nodes;
+    }
+
+    pub fn work(&self) -> PathBuf {
         self.home.path().join("work")
     }
 
@@ -154,7 +164,9 @@ impl Machine {
     pub async fn perform(&mut self, step: &Step<'_>) -> Result<(), String> {
         match step {
             Step::File { name, text } => {
-                fs::write(self.work().join(name), self.here(text) + "\n").unwrap();
+                let file = self.work().join(name);
+                fs::create_dir_all(file.parent().unwrap()).unwrap();
+                fs::write(file, self.here(text) + "\n").unwrap();
                 Ok(())
             }
             Step::Edit { name, text } => {
@@ -232,7 +244,7 @@ impl Machine {
             .env("LANG", "C.UTF-8")
             .envs([("TOKEN", "t"), ("KEY", "k")])
             .kill_on_drop(true);
-        if let Some(node) = &self.node {
+        if let Some(node) = self.nodes.first() {
             command
                 .env("TROUPE_DATA", node.data())
                 .env("TROUPE_KEY", &node.key);

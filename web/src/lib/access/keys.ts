@@ -4,6 +4,7 @@ import type { KeyScope } from "../types";
 /** The restrictions of a key, such as "crm: get_*, list_*; read-only". */
 export function scopeText(scope: KeyScope | undefined): string {
   if (scope?.scim) return "SCIM only";
+  if (scope?.deploy) return `only deploys ${scope.deploy.server}`;
   const { servers = [], tools = [], read_only = false, virtual_servers = [] } = scope ?? {};
   const names = [servers.join(", "), tools.join(", ")].filter((list) => list !== "").join(": ");
   const addresses = virtual_servers.map((name) => `/mcp/virtual/${name}`).join(", ");

@@ -17,6 +17,7 @@
   import Attention from "../console/Attention.svelte";
   import CallList from "../console/calls/CallList.svelte";
   import ServerCalls from "../console/calls/ServerCalls.svelte";
+  import DeployPanel from "./DeployPanel.svelte";
   import PlacementPanel from "./placement/PlacementPanel.svelte";
   import SandboxPanel from "./SandboxPanel.svelte";
   import ServerAccess from "./ServerAccess.svelte";
@@ -137,6 +138,7 @@
         {/if}
       </div>
     </section>
+    {#if server.operation.deployments?.length}<DeployPanel {server} {onchanged} />{/if}
     {#if transport?.type === "stdio" && session.may("admin")}<SandboxPanel {server} />{/if}
   </div>
   <div class="space-y-4">

@@ -4,12 +4,12 @@
   import { keys } from "$lib/access/api";
   import { knownVirtualServers } from "$lib/access/known";
   import { get, path } from "$lib/api";
-  import { type Client, CLIENTS, HOSTED_CLIENTS, type HostedClient } from "$lib/clients";
+  import { type Client, CLIENTS, HOSTED_CLIENTS, type HostedClient, loginCommands } from "$lib/clients";
   import { polled } from "$lib/polled.svelte";
   import { param, setParams } from "$lib/query";
   import { Resource } from "$lib/resource.svelte";
   import { session } from "$lib/session.svelte";
-  import type { CreatedKey, KeyInfo, Page } from "$lib/types";
+  import type { CreatedKey, KeyInfo, LoginOptions, Page } from "$lib/types";
   import CopyBox from "../../components/CopyBox.svelte";
   import LocalOnly from "../../components/LocalOnly.svelte";
   import Problem from "../../components/Problem.svelte";
@@ -22,6 +22,8 @@
   const known = polled(() => null, knownVirtualServers);
   const virtualNames = $derived([...new Set([...(known.data ?? []), virtual])].filter(Boolean));
   const choices = $derived([...HOSTED_CLIENTS, ...CLIENTS.filter(({ reachesOnlyAll }) => !(virtual && reachesOnlyAll))]);
+  const signIn = polled(() => null, (signal) => get<LoginOptions>("/login", undefined, { signal }));
+  const hasSingleSignOn = $derived(Boolean(signIn.data?.accounts?.length));
   const created = new Resource<CreatedKey>();
   let chosen = $state.raw<Client | HostedClient>(CLIENTS[0]);
   const client = $derived(choices.includes(chosen) ? chosen : CLIENTS[0]);
@@ -46,6 +48,13 @@
   }
 </script>
 
+{#snippet keyFields()}
+  {#if "configuration" in client}
+    <div class="flex-1 basis-48"><label class="label" for="key-name">Name of the key</label><input id="key-name" class="field" required autocomplete="off" bind:value={name} /></div>
+    <button type="submit" class="btn btn-primary" disabled={created.loading || (created.data && createdAs === name.trim())}>Create key</button>
+  {/if}
+{/snippet}
+
 <svelte:head><title>Connect a client · Troupe</title></svelte:head>
 <div class="h-full overflow-y-auto">
   <div class="mx-auto max-w-3xl space-y-4 p-4 text-sm md:p-6">
@@ -65,14 +74,30 @@
           </select>
         </div>
       {/if}
-      {#if "configuration" in client}
-        <div class="flex-1 basis-48"><label class="label" for="key-name">Name of the key</label><input id="key-name" class="field" required autocomplete="off" bind:value={name} /></div>
-        <button type="submit" class="btn btn-primary" disabled={created.loading || (created.data && createdAs === name.trim())}>Create key</button>
-      {/if}
+      {#if !hasSingleSignOn}{@render keyFields()}{/if}
     </form>
     {#if "steps" in client}
       <HostedSteps {client} {url} />
     {:else}
+      {#if hasSingleSignOn}
+        {#if !client.needsKey}
+          <div class="grid gap-4 md:grid-cols-2">
+            <section class="panel min-w-0 space-y-3 p-4" aria-label="Sign-in">
+              <h2>Sign in from the client</h2>
+              <p>Enter only this URL, and sign in when the client opens your browser. All windows of the client share their state at a server, such as a browser's page.</p>
+              <CopyBox text={url} label="Copy URL" />
+            </section>
+            {#if client.id && !virtual}
+              <section class="panel min-w-0 space-y-3 p-4" aria-label="Separate windows">
+                <h2>Keep its windows apart</h2>
+                <p>With <a class="link" href="#/manual/install">the program troupe</a> on your machine, each window has its own state. These commands sign you in through your browser.</p>
+                <CopyBox text={loginCommands(client.id, base)} label="Copy commands" />
+              </section>
+            {/if}
+          </div>
+        {/if}
+        <form class="panel flex flex-wrap items-end gap-3 p-4" onsubmit={create}><h2 class="basis-full">Use an API key</h2>{@render keyFields()}</form>
+      {/if}
       {#if created.error}<Problem error={created.error} what="The key was not created" />{/if}
       <section class="panel space-y-3 p-4" aria-label="Configuration">
         <p class="break-words">{client.place}. Then restart the client.</p>
@@ -84,7 +109,7 @@
           {:else}Create a key, or put one that you have in place of YOUR_KEY.{/if}
         </p>
       </section>
-      {#if session.me?.issues_tokens}
+      {#if session.me?.issues_tokens && !hasSingleSignOn}
         <section class="panel space-y-3 p-4" aria-label="Sign-in">
           <p>An MCP client that supports OAuth needs no key. Enter only this URL, and allow the connection when the client opens your browser.</p>
           <CopyBox text={url} label="Copy URL" />

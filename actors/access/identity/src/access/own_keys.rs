@@ -67,8 +67,8 @@ fn is_named(policy: &Policy, caller: &RuleCaller) -> bool {
 
 /// A new key must not lift what restricts only the credential of its creator.
 fn check_creator(policy: &Policy, caller: &Caller<'_>, new: &NewKey) -> Result<(), String> {
-    if new.scope.scim {
-        return Err("only administrators can create API keys for SCIM".to_owned());
+    if new.scope.has_one_purpose() {
+        return Err("only administrators can create API keys for SCIM or for deploys".to_owned());
     }
     if caller.has_unstored_claims() && policy.caller_use(|_| true) >= CallerUse::Claims {
         return Err("access rules need your current claims; sign out, and sign in again".to_owned());

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use troupe_policy::{PolicyRecords, is_active};
-use troupe_protocol::access::{KeyId, KeyScope, NewKey, Principal, Role, User, UserId};
+use troupe_protocol::access::{KeyId, NewKey, Principal, Role, User, UserId};
 use troupe_protocol::cluster::NodeName;
 use troupe_protocol::time::Timestamp;
 use ulid::Ulid;
@@ -250,8 +250,10 @@ impl AccessState {
         check_name(&new.name)?;
         new.client.check().map_err(AccessError::Rule)?;
         let has_owner = new.user.is_some() || new.for_caller;
-        if new.scope.scim && (new.role != Role::User || has_owner || new.scope != KeyScope::of_scim()) {
-            let reason = "a key for SCIM must have the role `user`, no owner and no other restriction";
+        if new.scope.has_one_purpose() && (new.role != Role::User || has_owner || new.scope.mixes_purposes())
+        {
+            let reason =
+                "a key for SCIM or for deploys must have the role `user`, no owner and no other restriction";
             return Err(AccessError::Rule(reason.to_owned()));
         }
         if new.role == Role::Admin && !new.scope.is_everything() {

@@ -14,7 +14,9 @@ use super::tallies::OWN_ENTRIES_PER_DAY_MAX;
 use super::{AuditHandle, NewAuditEvent};
 
 /// Requests that say more than their records: the action of the request, and the action that it replaces.
-const KEPT_ACTIONS: [(&str, &str); 7] = [
+const KEPT_ACTIONS: [(&str, &str); 9] = [
+    ("server.deploy", "server.register"),
+    ("server.deploy", "server.change"),
     ("server.install", "server.register"),
     ("server.upgrade", "server.change"),
     ("server.move", "server.change"),

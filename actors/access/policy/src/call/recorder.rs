@@ -178,7 +178,9 @@ impl CallOutcome {
             Self::Failed(Code::CallCancelled) | Self::Abandoned => (CallRecordOutcome::Cancelled, None),
             Self::Withdrawn => (CallRecordOutcome::Cancelled, Some(Code::AccessDenied)),
             // Such a call was never sent.
-            Self::Failed(code @ Code::UpstreamOverloaded) | Self::Refused(code) => (CallRecordOutcome::Refused, Some(code)),
+            Self::Failed(code @ Code::UpstreamOverloaded) | Self::Refused(code) => {
+                (CallRecordOutcome::Refused, Some(code))
+            }
             Self::Failed(code) => (CallRecordOutcome::Lost, Some(code)),
         }
     }

@@ -29,6 +29,7 @@ use std::sync::{Arc, LazyLock, OnceLock};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use troupe_outbound::UpstreamError;
+use troupe_outbound::caller_name::CallerIdentity;
 use troupe_protocol::access::{Principal, Role, ToolAnnotations};
 use troupe_protocol::error::{Code, Coded, Problem};
 use troupe_protocol::mcp::{Descriptor, ListKind, method};
@@ -77,6 +78,17 @@ impl fmt::Debug for CallGate {
 }
 
 impl CallGate {
+    /// The name and the groups that servers get.
+    pub fn caller_identity(&self, principal: &Principal) -> CallerIdentity {
+        let groups = self.ask_policy(|policy| policy.caller(principal).groups().map(str::to_owned).collect());
+        let mut groups: Vec<String> = groups.unwrap_or_default();
+        groups.sort();
+        CallerIdentity {
+            name: self.caller_name(principal),
+            groups,
+        }
+    }
+
     /// The name that servers get. People name their own keys, so a key's name must not pass for a user's.
     pub fn caller_name(&self, principal: &Principal) -> String {
         let policy = self.policy.get().map(PolicyHandle::load);

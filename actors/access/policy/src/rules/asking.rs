@@ -133,7 +133,8 @@ impl Policy {
         is_meant: impl Fn(&Caller<'_>) -> bool,
     ) -> Option<String> {
         let now = clock::now();
-        let is_unusable = |key: &KeyFacts| key.scope.scim || key.expires_at.is_some_and(|end| end <= now);
+        let is_unusable =
+            |key: &KeyFacts| key.scope.has_one_purpose() || key.expires_at.is_some_and(|end| end <= now);
         let mut names = BTreeSet::new();
         for principal in principals {
             let caller = self.caller(principal);

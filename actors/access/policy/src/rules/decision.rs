@@ -281,7 +281,7 @@ impl Policy {
         if let Some(reason) = self.lost_right(caller) {
             return Decision::of(reason, None);
         }
-        if caller.key.is_some_and(|key| key.scope.scim) {
+        if caller.key.is_some_and(|key| key.scope.has_one_purpose()) {
             return Decision::of(DecisionReason::OutOfScope, None);
         }
         let key = if !is_routing(server, action) {

@@ -30,7 +30,7 @@ pub const CRASHES_MIN: u64 = 2;
 /// Failures in a row count once there was no success for so long, because the next success may still be at another node.
 const SETTLED_US: i64 = 10 * SECOND_US;
 /// Stands in for the time that responses take, while a tool has given none.
-const PATIENCE_MS_MIN: u64 = 5_000;
+const PATIENCE_MS_MIN: u64 = 3_000;
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct FailureAlert {

@@ -43,8 +43,9 @@ pub(super) async fn unary(
             .await?
         {
             Some(json) => {
- service.count(json.len())?;
- result_of(&json) }
+                service.count(json.len())?;
+                result_of(&json)
+            }
             None => failed(&format!(
                 "the response exceeds {bytes_max} bytes as JSON. Request less data, or raise \
              upstream.message_bytes_max in cluster.toml"

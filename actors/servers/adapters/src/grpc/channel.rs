@@ -6,7 +6,6 @@ use std::time::Duration;
 use http::uri::PathAndQuery;
 use http::{HeaderMap, Uri};
 use secrecy::SecretString;
-use tonic::body::Body;
 use tonic::client::Grpc;
 use tonic::codec::{Codec, CompressionEncoding};
 use tonic::metadata::MetadataMap;
@@ -15,15 +14,13 @@ use tonic::{Code, Request, Status, Streaming};
 use tonic_health::pb::health_check_response::ServingStatus;
 use tonic_health::pb::{HealthCheckRequest, HealthCheckResponse};
 use tonic_prost::ProstCodec;
-use tower::ServiceExt;
-use tower::util::BoxService;
 use troupe_outbound::caller_name::{self, CallerHeaders};
 use troupe_outbound::{http_client, trust};
 use troupe_protocol::access::SecretTemplate;
 use troupe_protocol::error::innermost;
 use url::Url;
 
-use super::meter::ResponseMeter;
+use super::meter::{MeteredChannel, ResponseMeter};
 use super::status::{is_from_service, without_panic};
 
 const AGENT: &str = concat!("troupe/", env!("CARGO_PKG_VERSION"));
@@ -76,8 +73,6 @@ pub(super) struct GrpcService {
     /// Present for a caller's call.
     meter: Option<ResponseMeter>,
 }
-
-type MeteredChannel = BoxService<http::Request<Body>, http::Response<Body>, tonic::transport::Error>;
 
 impl GrpcService {
     /// Must be called within the runtime. Connects to nothing yet.
@@ -135,12 +130,11 @@ impl GrpcService {
 
     /// A client that can send one request.
     pub async fn client(&self) -> Result<Grpc<MeteredChannel>, Status> {
-        let meter = self.meter.clone();
-        let channel = self.channel.clone().map_response(move |response: http::Response<Body>| match meter {
-            Some(meter) => response.map(|body| meter.counting(body)),
-            None => response,
-        });
-        let mut client = Grpc::with_origin(BoxService::new(channel), self.origin.clone())
+        let channel = MeteredChannel {
+ channel: self.channel.clone(),
+ meter: self.meter.clone(),
+};
+        let mut client = Grpc::with_origin(channel, self.origin.clone())
             .accept_compressed(CompressionEncoding::Gzip)
             .accept_compressed(CompressionEncoding::Deflate)
             .max_decoding_message_size(self.message_bytes_max)

@@ -17,7 +17,7 @@ use troupe_protocol::mcp::ToolDescriptor;
 use troupe_protocol::server::catalog::{Difference, Upgrade, UpgradeReport};
 use troupe_protocol::server::official::LATEST;
 use troupe_protocol::server::{
-    DateSource, FormerCommand, LastUpgrade, Libraries, Operation, ServerEntry, ServerName,
+    DateSource, Deployment, FormerCommand, LastUpgrade, Libraries, Operation, ServerEntry, ServerName,
 };
 use troupe_protocol::time::Timestamp;
 use troupe_registry::install::Replacement;
@@ -27,7 +27,7 @@ use troupe_runtime::Deadline;
 use troupe_runtime::clock;
 
 use crate::installer::CatalogInstaller;
-use crate::installer::{TestVerdict, not_installable};
+use crate::installer::{InstallClaim, TestVerdict, not_installable};
 use crate::switch::VersionSwitch;
 use crate::{CatalogError, Catalogs};
 
@@ -35,6 +35,21 @@ const LIST_TIMEOUT: Duration = Duration::from_secs(30);
 /// The end of today, in any time zone, is no mistake.
 const DATE_AHEAD_MAX: Duration = Duration::from_hours(48);
 const UNKNOWN_VERSION: &str = "unknown";
+
+/// Code that is stored, with the command line that runs it.
+pub(crate) struct StoredProject {
+    pub line: (String, Vec<String>),
+    pub deployment: Deployment,
+}
+
+/// What a server changes to.
+pub(crate) struct UpgradeTarget<'a> {
+    pub request: &'a Upgrade,
+    /// Present for a deploy.
+    pub project: Option<&'a StoredProject>,
+    /// The setup that has the server.
+    pub setup_source: Option<&'a str>,
+}
 
 impl CatalogInstaller {
     /// Changes the version or the libraries of a server. The installed ones run until the new ones have passed their test.
@@ -53,12 +68,35 @@ impl CatalogInstaller {
         let server = server.ok_or_else(|| RegistryError::NotFound {
             name: name.to_string(),
         })?;
+        // A setup leaves the code of a deployed server alone.
+        let is_deployed = !server.operation.deployments.is_empty();
+        let target = UpgradeTarget {
+            request,
+            project: None,
+            setup_source: if is_deployed { None } else { setup_source },
+        };
+        self.replace(claim, &server, target).await
+    }
+
+    pub(crate) async fn replace(
+        &self,
+        claim: InstallClaim,
+        server: &Arc<ServerEntry>,
+        target: UpgradeTarget<'_>,
+    ) -> Result<UpgradeReport, CatalogError> {
+        let UpgradeTarget {
+            request,
+            project,
+            setup_source,
+        } = target;
+        let name = &server.name;
         let upgrader = Upgrader {
             installer: self,
             catalogs: &self.catalogs,
-            server: &server,
+            server,
             request,
-            homes: self.catalogs.parts.placement.snapshots(&server),
+            project,
+            homes: self.catalogs.parts.placement.snapshots(server),
             installed: self
                 .catalogs
                 .parts
@@ -83,7 +121,7 @@ impl CatalogInstaller {
         if !request.dry_run {
             let switch = VersionSwitch {
                 catalogs: Arc::clone(&self.catalogs),
-                former: Arc::clone(&server),
+                former: Arc::clone(server),
                 is_undo: request.undo,
                 restores,
             };
@@ -112,6 +150,7 @@ struct Upgrader<'a> {
     catalogs: &'a Catalogs,
     server: &'a ServerEntry,
     request: &'a Upgrade,
+    project: Option<&'a StoredProject>,
     homes: Option<HomeSnapshots>,
     installed: Option<LockedVersions>,
 }
@@ -185,6 +224,7 @@ impl Upgrader<'_> {
             request.restore_files
         };
         let plan = match (self.former_command(), &operation.origin) {
+            _ if let Some(project) = self.project => self.with_project(project)?,
             (Some(former), _) => Some(self.with_former_command(former)?),
             _ if request.libraries || keeps_version => Some(self.with_same_command()?),
             (None, Some(origin)) => self.with_other_version(origin).await?,
@@ -381,8 +421,13 @@ impl Upgrader<'_> {
         } else {
             "is unchanged"
         };
+        let change = if self.project.is_some() {
+            "new version"
+        } else {
+            "upgrade"
+        };
         not_installable(format!(
-            "the upgrade failed its test, and {name} {state}: {reason}"
+            "the {change} failed its test, and {name} {state}: {reason}"
         ))
     }
 

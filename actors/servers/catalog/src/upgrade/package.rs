@@ -1,13 +1,14 @@
-//! Plans the change to another version of the package that a sandboxed server's command names, or back to a former command.
+//! Plans the change to another version of the package that a sandboxed server's command names, to deployed code, or back to a former command.
 
 use troupe_protocol::server::catalog::{Difference, UpgradeReport};
+use troupe_protocol::server::deployment::short_code;
 use troupe_protocol::server::{FormerCommand, Operation};
 use troupe_registry::install::Replacement;
 use troupe_registry::is_downgrade;
 use troupe_registry::package_locks::runner_of;
 use troupe_runtime::clock;
 
-use super::Upgrader;
+use super::{StoredProject, Upgrader};
 use crate::CatalogError;
 use crate::installer::not_installable;
 use crate::version_check::{UnknownVersion, package_of};
@@ -53,6 +54,16 @@ impl Upgrader<'_> {
             ));
         }
         Ok(latest.version)
+    }
+
+    /// `None` if the server runs this code and command.
+    pub(super) fn with_project(&self, project: &StoredProject) -> Result<Option<Replacement>, CatalogError> {
+        let mut plan =
+            Replacement::with_deployment(self.server, project.line.clone(), project.deployment.clone())?;
+        plan.report.from = self.version();
+        plan.report.to = short_code(&project.deployment.code).to_owned();
+        let is_new = plan.installation.operation.transport != self.server.operation.transport;
+        Ok(is_new.then_some(plan))
     }
 
     pub(super) fn with_former_command(&self, former: &FormerCommand) -> Result<Replacement, CatalogError> {

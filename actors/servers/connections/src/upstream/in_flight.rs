@@ -420,7 +420,9 @@ impl CallTable {
             questions.is_some_and(QuestionsTo::has_open)
         };
         let entries = self.entries.lock();
-        let at_work = entries.iter().filter(|(_, entry)| !waits(entry) && entry.began.elapsed() < age);
+        let at_work = entries
+            .iter()
+            .filter(|(_, entry)| !waits(entry) && entry.began.elapsed() < age);
         at_work.map(|(id, _)| *id).collect()
     }
 

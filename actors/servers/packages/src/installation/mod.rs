@@ -1,14 +1,16 @@
-//! Installs the packages of `npx` and `uvx`, in a sandbox of its own: with the network, but without the server's permissions and
+//! Installs the packages of `npx` and `uvx`, in a sandbox of its own: with the public network and the server's hosts, but without its paths and
 //! secrets. The server can only read the result.
 //!
 //! # Layout
 //! - here: one run of a tool; `npm`, `uv`: what each is asked; `settings`: the settings that they have outside the sandbox
+//! - `project`: a deployed project, with either tool
 //! - `dates`: the date as of which versions are resolved; `interpreter`: what an installation depends on
 
 mod dates;
 pub(crate) mod folder;
 mod interpreter;
 mod npm;
+pub(crate) mod project;
 mod settings;
 mod uv;
 
@@ -27,8 +29,10 @@ use troupe_sandbox::{HostRule, LaunchRequest};
 
 use crate::installation::folder::InstallationFolder;
 use crate::package_locks::PackageLock;
+use crate::project::ProjectStore;
 pub use dates::{LibraryDate, PackageRelease, VersionResolution};
 pub use interpreter::{Interpreter, python_folder};
+use project::ProjectInstallation;
 use settings::{InstallerSettings, Variables, all_of, hosts_in, link};
 use troupe_processes::CommandLine;
 use troupe_processes::environment::certificate_files;
@@ -55,8 +59,8 @@ pub struct Installation<'a> {
     line: &'a CommandLine<'a>,
     files: &'a ServerFiles,
     tool: PathBuf,
-    /// The names of the server's variables that install scripts get.
-    install_env: &'a [String],
+    /// The server's hosts, and the names of its variables that install scripts get.
+    allowed: &'a Sandbox,
 }
 
 impl<'a> Installation<'a> {
@@ -78,7 +82,7 @@ impl<'a> Installation<'a> {
                 PackageTool::Uv => settings::uv::pythons(runner, line),
             },
             folder: InstallationFolder(PathBuf::new()),
-            install_env: &allowed.install_env,
+            allowed,
             runner,
             log,
             line,
@@ -93,18 +97,32 @@ impl<'a> Installation<'a> {
             "{:?}",
             (&self.tool, &runner.options, &runner.packages, &runner.program)
         );
-        if self.install_env.is_empty() {
+        if self.allowed.install_env.is_empty() {
             return key;
         }
         format!("{key} {:?}", self.script_variables())
     }
 
     fn script_variables(&self) -> Variables {
-        self.own(|name| self.install_env.iter().any(|given| given == name))
+        self.own(|name| self.allowed.install_env.iter().any(|given| given == name))
     }
 
-    /// Fills the empty folder. Returns the program within it.
-    pub async fn install(&self, versions: WantedVersions<'_>) -> io::Result<(PathBuf, VersionResolution)> {
+    /// Fills the empty folder. Returns the program within it, or the name of a project's program.
+    pub async fn install(
+        &self,
+        versions: WantedVersions<'_>,
+        projects: Option<&ProjectStore>,
+    ) -> io::Result<(PathBuf, VersionResolution)> {
+        if let Some((code, projects)) = self.runner.project().zip(projects) {
+            self.log.begin_phase("installing the deployed project");
+            let project = ProjectInstallation {
+                installation: self,
+                archive: projects.read(code).await?,
+                versions,
+            };
+            let program = self.runner.program.clone().unwrap_or_default();
+            return Ok((program.into(), Box::pin(project.install(code)).await?));
+        }
         self.log
             .begin_phase(&format!("installing {}", self.runner.packages.join(" ")));
         match self.runner.tool {
@@ -149,6 +167,7 @@ impl<'a> Installation<'a> {
             .flat_map(|text| hosts_in(text));
         let registries = named
             .chain(settings.hosts.iter().cloned())
+            .chain(self.allowed.allow_hosts.iter().cloned())
             .filter(|host| host.parse::<HostRule>().is_ok());
         let allowed = Sandbox {
             allow_hosts: HOSTS.map(str::to_owned).into_iter().chain(registries).collect(),
@@ -174,11 +193,14 @@ impl<'a> Installation<'a> {
             .await
             .map_err(io::Error::other)?;
         drop(pipes.stdin);
-        let (failure, output, ()) = tokio::join!(
-            tree.failure(),
-            all_of(pipes.stdout),
-            self.keep_lines(pipes.stderr)
-        );
+        let output = async {
+            if settings.logs_output {
+                self.keep_lines(pipes.stdout).await;
+                return Ok(String::new());
+            }
+            all_of(pipes.stdout).await
+        };
+        let (failure, output, ()) = tokio::join!(tree.failure(), output, self.keep_lines(pipes.stderr));
         match failure {
             None => output,
             Some(status) => Err(io::Error::other(format!(

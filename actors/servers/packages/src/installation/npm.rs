@@ -22,7 +22,7 @@ pub(super) async fn install(
     versions: WantedVersions<'_>,
 ) -> io::Result<(PathBuf, VersionResolution)> {
     let folder = &installation.folder.0;
-    let (download, scripts) = settings::npm::of(installation).await?;
+    let (download, mut scripts) = settings::npm::of(installation).await?;
     let mut options = download.options.clone();
     options.push("--ignore-scripts".to_owned());
     let resolution = match versions {
@@ -45,10 +45,7 @@ pub(super) async fn install(
             choice.resolution(installation, &download).await?
         }
     };
-    // The link to the settings of the server's project.
-    let _ = fs::remove_file(folder.join(".npmrc"));
-    let lock: NpmLock = serde_json::from_slice(&fs::read(folder.join("package-lock.json"))?)?;
-    run_scripts(installation, &lock, scripts).await?;
+    let lock = run_scripts(installation, &mut scripts).await?;
     let program = installation
         .runner
         .program
@@ -97,12 +94,14 @@ pub(super) async fn newest_release(
 }
 
 /// `npm rebuild` fails with any package, whereas npx removes an optional package whose script fails.
-async fn run_scripts(
+pub(super) async fn run_scripts(
     installation: &Installation<'_>,
-    lock: &NpmLock,
-    mut settings: InstallerSettings,
-) -> io::Result<()> {
+    settings: &mut InstallerSettings,
+) -> io::Result<NpmLock> {
     let root = &installation.folder.0;
+    // The link to the settings of the server's project.
+    let _ = fs::remove_file(root.join(".npmrc"));
+    let lock: NpmLock = serde_json::from_slice(&fs::read(root.join("package-lock.json"))?)?;
     let mut required = Vec::new();
     let mut optional = Vec::new();
     for (path, package) in &lock.packages {
@@ -117,7 +116,7 @@ async fn run_scripts(
         }
     }
     if required.is_empty() && optional.is_empty() {
-        return Ok(());
+        return Ok(lock);
     }
     // npm reads a package's version from its URL, which a shared lock does not have.
     for allowed in &settings.allowed_scripts {
@@ -128,15 +127,15 @@ async fn run_scripts(
         }
     }
     let private = installation.folder.of_scripts();
-    create_home(&private, &settings)?;
+    create_home(&private, settings)?;
     if !required.is_empty() {
         installation
-            .run_in(&private, npm_line("rebuild", &required), &settings)
+            .run_in(&private, npm_line("rebuild", &required), settings)
             .await?;
     }
     for path in optional {
         let args = npm_line("rebuild", std::slice::from_ref(&path));
-        if installation.run_in(&private, args, &settings).await.is_err() {
+        if installation.run_in(&private, args, settings).await.is_err() {
             installation.log.begin_phase(&format!(
                 "the optional package {path} cannot be built, and is left out"
             ));
@@ -148,11 +147,11 @@ async fn run_scripts(
             }
         }
     }
-    Ok(())
+    Ok(lock)
 }
 
 /// Of two options with the same name, npm takes the last.
-fn npm_line(command: &str, args: &[String]) -> Vec<String> {
+pub(super) fn npm_line(command: &str, args: &[String]) -> Vec<String> {
     let args = args.iter().map(String::as_str);
     [command]
         .into_iter()
@@ -164,7 +163,7 @@ fn npm_line(command: &str, args: &[String]) -> Vec<String> {
 
 /// `package-lock.json`.
 #[derive(Deserialize)]
-struct NpmLock {
+pub(super) struct NpmLock {
     packages: BTreeMap<String, NpmPackage>,
 }
 

@@ -19,10 +19,12 @@ use url::Url;
 
 use super::Installation;
 use troupe_processes::CommandLine;
-use troupe_processes::environment::{for_sandbox, inherited, is_for_network, is_proxy};
+use troupe_processes::environment::{for_sandbox, inherited, is_for_network, is_proxy, is_secret};
 use troupe_processes::process::spawn_with_empty_env;
 
 const TEXT_BYTES_MAX: u64 = 4 << 20;
+/// In the files of npm and uv, and in `.netrc`.
+const CREDENTIAL_WORDS: [&str; 4] = ["_auth", "keyfile", "password", "token ="];
 
 pub(super) type Variables = BTreeMap<String, String>;
 
@@ -42,6 +44,24 @@ pub(super) struct InstallerSettings {
     pub has_date: bool,
     /// npm's `allow-scripts`: packages, with or without a version.
     pub allowed_scripts: Vec<String>,
+    /// Whether the standard output belongs in the log: compilers print their errors there.
+    pub logs_output: bool,
+}
+
+impl InstallerSettings {
+    /// Whether a variable or a file of these settings looks as if it had credentials. Blocks.
+    pub fn may_have_credentials(&self) -> bool {
+        let has_user = |text: &str| urls_in(text).any(|url| url.authority().contains('@'));
+        let files = self
+            .readable
+            .iter()
+            .flat_map(|path| [path.clone(), path.join("uv.toml")]);
+        let mut texts = files.flat_map(|file| text_of(&file));
+        self.env
+            .iter()
+            .any(|(name, value)| is_secret(name) || has_user(value))
+            || texts.any(|text| has_user(&text) || CREDENTIAL_WORDS.iter().any(|word| text.contains(word)))
+    }
 }
 
 impl Installation<'_> {
@@ -100,7 +120,7 @@ impl Installation<'_> {
     }
 
     /// The variables of the node and of the server, and the certificates that the server's variables name.
-    async fn settings_of_variables(&self, has_credentials: bool) -> InstallerSettings {
+    pub(super) async fn settings_of_variables(&self, has_credentials: bool) -> InstallerSettings {
         let chooses_proxy = self.chooses_proxy().await;
         let network = self.own(|name| is_for_network(name) && (chooses_proxy || !is_proxy(name)));
         let network = network
@@ -159,12 +179,14 @@ fn certificates(file: &str) -> Option<PathBuf> {
     (text.contains("CERTIFICATE-----") && !text.contains("PRIVATE KEY-----")).then(|| file.into())
 }
 
+fn urls_in(text: &str) -> impl Iterator<Item = Url> {
+    let words = text.split([' ', '\n', '\r', '"', '\'', '=', ',']);
+    words.filter_map(|word| Url::parse(word).ok())
+}
+
 /// The hosts of the URLs in a text, with their ports.
 pub(super) fn hosts_in(text: &str) -> impl Iterator<Item = String> {
-    let urls = text
-        .split([' ', '\n', '\r', '"', '\'', '=', ','])
-        .filter_map(|word| Url::parse(word).ok());
-    let urls = urls.filter(|url| matches!(url.scheme(), "http" | "https"));
+    let urls = urls_in(text).filter(|url| matches!(url.scheme(), "http" | "https"));
     urls.filter_map(|url| Some(format!("{}:{}", url.host_str()?, url.port_or_known_default()?)))
 }
 

@@ -61,7 +61,7 @@ pub(super) async fn install(
     Ok((program_of(installation)?, resolution))
 }
 
-/// uv leaves out every file without a date, so a registry that lacks some gets no date. Returns the date that was used.
+/// Returns the date that was used.
 async fn install_as_of(
     installation: &Installation<'_>,
     packages: &[String],
@@ -71,12 +71,31 @@ async fn install_as_of(
     // The server cannot write compiled files later.
     let words = ["tool", "install", "--link-mode=copy", "--compile-bytecode"].map(str::to_owned);
     let args = [&words[..], &settings.options, packages].concat();
+    run_as_of(
+        installation,
+        args,
+        &installation.runner.packages[0],
+        date,
+        settings,
+    )
+    .await
+}
+
+/// uv leaves out every file without a date, so a registry that lacks some for `wanted` gets no date. Returns the date that was used.
+pub(super) async fn run_as_of(
+    installation: &Installation<'_>,
+    args: Vec<String>,
+    wanted: &str,
+    date: Option<Timestamp>,
+    settings: &InstallerSettings,
+) -> io::Result<Option<Timestamp>> {
     if let Some(date) = date {
         let dated = [args.clone(), vec![format!("--exclude-newer={date}")]].concat();
         let Err(error) = installation.run(dated, settings).await else {
             return Ok(Some(date));
         };
-        let needed = releases(installation, &installation.runner.packages[0], &[], settings).await;
+        let no_build = Vec::from_iter(args.iter().map(String::as_str).filter(|arg| *arg == "--no-build"));
+        let needed = releases(installation, wanted, &no_build, settings).await;
         if needed
             .unwrap_or_default()
             .iter()

@@ -17,6 +17,7 @@ mod archive;
 mod manifest;
 
 pub use archive::remove_unused;
+pub(crate) use archive::unpack;
 
 /// The command that stands for the program of a bundle.
 pub const COMMAND: &str = "mcpb";

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use troupe_outbound::caller_name;
 use troupe_protocol::access::{SecretName, SecretTemplate};
 use troupe_protocol::server::{
     ClearText, GrpcDescriptors, OpenApiDocument, Operation, ServerName, Transport,
@@ -86,7 +87,24 @@ pub(crate) fn seal(
             }),
         },
     };
+    let words = match &transport {
+        Transport::Stdio { args, .. } => args.as_slice(),
+        Transport::StreamableHttp { url, .. }
+        | Transport::Sse { url, .. }
+        | Transport::Grpc { url, .. }
+        | Transport::OpenApi { base_url: url, .. } => std::slice::from_ref(url),
+    };
+    if words.iter().any(|word| caller_name::has_unfilled(word, false)) {
+        let is_command = matches!(transport, Transport::Stdio { .. });
+        return Err(unfilled_caller(if is_command { "args" } else { "url" }));
+    }
     Ok(SealedTransport { transport, secrets })
+}
+
+fn unfilled_caller(field: &'static str) -> RegistryError {
+    let detail = "has a ${caller:…} that Troupe cannot fill. Only headers can have ${caller:name} and ${caller:groups}; a \
+                  deployed server finds its caller in the _meta of each call";
+    RegistryError::field(field, detail)
 }
 
 fn seal_values(
@@ -98,6 +116,17 @@ fn seal_values(
 ) -> Result<BTreeMap<String, SecretTemplate>, RegistryError> {
     let mut templates = BTreeMap::new();
     for (key, value) in values {
+        let text = match &value {
+            DraftValue::Keep(template) => template.as_str(),
+            DraftValue::Seal(text) => text.expose(),
+        };
+        if caller_name::has_unfilled(text, kind == "header") {
+            return Err(unfilled_caller(match kind {
+                "header" => "headers",
+                "env" => "env",
+                _ => "openapi.security",
+            }));
+        }
         let template = match value {
             DraftValue::Keep(template) => template,
             DraftValue::Seal(text) => {

@@ -2,7 +2,9 @@
 
 use serde_json::json;
 use troupe_protocol::server::manifest::{META_IMPORTED, META_IMPORTED_PACKAGE};
-use troupe_protocol::server::{FormerCommand, RawJson, SandboxChange, ServerEntry, ServerJson, Transport};
+use troupe_protocol::server::{
+    Deployment, FormerCommand, RawJson, SandboxChange, ServerEntry, ServerJson, Transport,
+};
 
 use super::{Replacement, differences};
 use crate::error::RegistryError;
@@ -11,6 +13,8 @@ use crate::process;
 use crate::state::Installation;
 
 const VERSION_CHARS_MAX: usize = 100;
+/// The audit log has the earlier ones.
+const DEPLOYMENTS_MAX: usize = 10;
 
 impl Replacement {
     /// Names this version in the command of a sandboxed package.
@@ -50,6 +54,25 @@ impl Replacement {
             meta.insert(META_IMPORTED_PACKAGE.to_owned(), imported);
         }
         Self::of_package(server, installation, sandbox)
+    }
+
+    /// Runs another command line, which names other code of a deployed server.
+    ///
+    /// # Errors
+    /// When the server has no sandbox.
+    pub fn with_deployment(
+        server: &ServerEntry,
+        line: (String, Vec<String>),
+        deployment: Deployment,
+    ) -> Result<Self, RegistryError> {
+        let mut installation = Installation::of_server(server, server.revision);
+        let operation = &mut installation.operation;
+        if let Some(Transport::Stdio { command, args, .. }) = &mut operation.transport {
+            (*command, *args) = line;
+        }
+        operation.deployments.insert(0, deployment);
+        operation.deployments.truncate(DEPLOYMENTS_MAX);
+        Self::of_package(server, installation, None)
     }
 
     /// Returns to a command. `manifest` is that of its catalogue entry, if the server still has it.

@@ -3,10 +3,12 @@
 use troupe_protocol::access::SecretName;
 use troupe_protocol::server::{ClearText, NewServer, Operation, ServerName, ServerPatch, Transport};
 
+use crate::draft::check::check_accounts;
 use crate::draft::{DraftTransport, ServerDraft, seal};
 use crate::error::RegistryError;
 use crate::secrets::SecretSealer;
-use crate::state::Registration;
+use crate::state::accompanying::AccompanyingRecords;
+use crate::state::{Installation, Registration};
 use crate::{install, options, package_locks};
 
 pub(crate) type Secrets = Vec<(SecretName, ClearText)>;
@@ -16,6 +18,36 @@ pub(crate) fn registration_of(
     new: NewServer,
     owner: String,
     sealer: &dyn SecretSealer,
+    adapt: impl FnOnce(&mut DraftTransport),
+) -> Result<(Registration, Secrets), RegistryError> {
+    let (registration, secrets) = with_unchecked_references(new, owner, adapt)?;
+    seal::check_references(registration.operation.transport.as_ref(), sealer)?;
+    Ok((registration, secrets))
+}
+
+impl Installation {
+    /// A new server that is tested before it is saved.
+    ///
+    /// # Errors
+    /// When a setting is invalid.
+    pub fn of_new(new: NewServer, owner: &str) -> Result<Self, RegistryError> {
+        let (mut new, secrets) = with_unchecked_references(new, owner.to_owned(), |_| {})?;
+        check_accounts(&mut new.operation, None)?;
+        Ok(Self {
+            name: new.name,
+            operation: new.operation,
+            secrets,
+            missing: Vec::new(),
+            accompanying: AccompanyingRecords::default(),
+            manifest: new.manifest,
+            replaces_revision: None,
+        })
+    }
+}
+
+fn with_unchecked_references(
+    new: NewServer,
+    owner: String,
     adapt: impl FnOnce(&mut DraftTransport),
 ) -> Result<(Registration, Secrets), RegistryError> {
     let patch = options::of_new(&new);
@@ -29,7 +61,6 @@ pub(crate) fn registration_of(
         adapt(transport);
     }
     let (transport, secrets) = split(&draft.name, draft.transport, None)?;
-    seal::check_references(transport.as_ref(), sealer)?;
     let mut operation = Operation {
         enabled: draft.enabled,
         transport,

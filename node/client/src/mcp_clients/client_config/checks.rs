@@ -20,23 +20,19 @@ pub async fn check_key(target: &Target, is_logged_in: bool) -> Result<(), CliErr
     };
     let me: Me = serde_json::from_value(me).map_err(|error| CliError::unknown_format(&error))?;
     if me.role == Role::Admin {
-        return Err(refuse_key(
-            "an administrator's key (--key or TROUPE_KEY)",
-            is_logged_in,
-        ));
+        return Err(refuse_admin_key(is_logged_in));
     }
     Ok(())
 }
 
-/// The refusal of a key, with the ways to one that the client may have.
-pub fn refuse_key(key: &str, is_logged_in: bool) -> CliError {
-    let logout = if is_logged_in {
-        ". To connect the client to the node on this machine instead, run `troupe logout`, and leave out --key"
+fn refuse_admin_key(is_logged_in: bool) -> CliError {
+    let remedy = if is_logged_in {
+        "leave it out, and the client gets a key of its own"
     } else {
-        ""
+        "create one for it with `troupe key add NAME --mine`, and pass that with --key"
     };
     CliError::Usage(format!(
-        "a client does not get {key}; create one for it with `troupe key add NAME --mine`, and pass that with --key{logout}"
+        "a client does not get an administrator's key (--key or TROUPE_KEY); {remedy}"
     ))
 }
 

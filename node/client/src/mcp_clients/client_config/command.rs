@@ -76,7 +76,7 @@ pub fn notes(target: &Target, command: &ConnectCommand) -> Vec<String> {
         .collect();
     if command.key.is_some() {
         notes.push("note: the file contains the API key in clear text".to_owned());
-    } else if target.node.is_some() && target.data.is_none() {
+    } else if target.node.is_some() && target.data.is_none() && target.key.is_none() {
         notes.push("note: without --key, the client reaches only a node that runs with --open".to_owned());
     }
     if target.node.is_none() {

@@ -52,8 +52,9 @@ pub enum ClientCommand {
     /// Connect a client: add Troupe to the client's configuration file. Without --key, the client gets its own API key.
     ///
     /// The key has the role user and the name of the client, and shares your documents and personal accounts. It is stored in
-    /// the data folder; the entry contains only its ID. After you revoke or rotate the key, run this command again. With --key,
-    /// the file contains the key itself, which must not be an administrator's. After `troupe login`, --key is required.
+    /// the data folder, or beside the key of `troupe login`; the entry contains only its ID.
+    /// After you revoke or rotate the key, run this command again. With --key,
+    /// the file contains the key itself, which must not be an administrator's.
     ///
     /// The node must be running, because it creates or checks the key. An existing entry keeps its key, or gets one if it has none.
     Add(AddArgs),
@@ -125,11 +126,13 @@ pub async fn run(target: &Target, command: ClientCommand, output: Output) -> Res
         ClientCommand::Add(args) => {
             let logged_in = crate::login::with_saved(target, output)?;
             let is_logged_in = logged_in.node != target.node;
-            if logged_in.key != target.key {
-                return Err(checks::refuse_key("the key of `troupe login`", is_logged_in));
-            }
+            // The key of the login only creates that of the client.
+            let of_client = Target {
+                key: target.key.clone(),
+                ..logged_in.clone()
+            };
             let target = &logged_in;
-            let command = command::connect_command(target, args.server.as_deref())?;
+            let command = command::connect_command(&of_client, args.server.as_deref())?;
             if command.key.is_some() {
                 if args.edit.project {
                     return Err(CliError::Usage(format!(
@@ -180,6 +183,10 @@ async fn add(
     // Otherwise `troupe connect` does not read the administrator key.
     if command.key.is_none() && (target.node.is_none() || target.data.is_some()) {
         own_key = key_for(target, args, existing.as_ref(), output).await?;
+    } else if command.key.is_none() && target.key.is_some() {
+        // The key of another node must not be sent to this one.
+        let is_kept = |entry: &&Value| command.has_same_node(entry) || !entry::starts_troupe(entry);
+        own_key = key_for(target, args, existing.as_ref().filter(is_kept), output).await?;
     }
     if let Some(id) = own_key {
         command
@@ -319,6 +326,11 @@ async fn remove(target: &Target, args: &RemoveArgs, output: Output) -> Result<Ex
     }
     file.write(false)?;
     if let Some(id) = entry.as_ref().and_then(entry::own_key) {
+        let target = if client_key::is_of_login(id) {
+            &crate::login::with_saved(target, output)?
+        } else {
+            target
+        };
         client_key::revoke(target, id, output).await;
     }
     output.show(to_json(&edited)?, |edited: EditResult| {

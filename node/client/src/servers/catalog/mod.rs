@@ -4,6 +4,7 @@ mod install;
 mod words;
 
 pub(super) use install::undo_upgrade;
+pub(super) use words::changes;
 
 use std::{io::Read, path::Path, process::ExitCode, time::Duration};
 

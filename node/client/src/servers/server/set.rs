@@ -97,6 +97,9 @@ pub struct SetArgs {
     /// empty files.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", help_heading = headings::SHARING)]
     as_is: Option<bool>,
+    /// Let the owners of a deployed server deploy it. Their code can read the server's secrets and data.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", help_heading = headings::SANDBOX)]
+    owners_deploy: Option<bool>,
     /// Generation of MCP in which the server is called, if it has both: auto, legacy (up to 2025-11-25) or modern (2026-07-28). A change
     /// restarts the server.
     #[arg(long, value_name = "GENERATION", value_parser = super::generation, help_heading = headings::SHARING)]
@@ -198,6 +201,7 @@ impl SetArgs {
             sharing: self.sharing,
             process_per_capabilities: self.process_per_capabilities,
             as_is: self.as_is,
+            owners_deploy: self.owners_deploy,
             generation: self.generation,
             accounts: self.accounts,
             token_audience: self.token_audience,

@@ -74,6 +74,9 @@ pub fn describe_detail(detail: ServerDetail) -> String {
         "package",
         or_dash(detail.package.as_ref().map(|package| package.summary())),
     );
+    for (label, value) in super::deploy::lines(operation) {
+        line(label, value);
+    }
     line("as is", if operation.as_is { "yes" } else { "" }.to_owned());
     line("pass headers", operation.pass_headers.join(", "));
     for (label, value) in placement::lines(operation, detail.placement.as_ref()) {

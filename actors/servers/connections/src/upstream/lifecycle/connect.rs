@@ -6,6 +6,7 @@ use secrecy::ExposeSecret;
 use troupe_adapters::grpc::{self, GrpcServer};
 use troupe_adapters::openapi::{Document, OpenApiAccess, OpenApiServer};
 use troupe_outbound::UpstreamError;
+use troupe_outbound::runner::PackageRunner;
 use troupe_outbound::{BuiltinServer, caller_name, http_client};
 use troupe_protocol::failure::{Failure, FailureRemedy};
 use troupe_protocol::mcp::{Era, method};
@@ -168,6 +169,8 @@ async fn connect_once(
         connection
             .pass_headers
             .clone_from(&dependencies.options.pass_headers);
+        connection.is_deployed = matches!(endpoint, ResolvedEndpoint::Stdio { command, args, .. }
+            if PackageRunner::of(command, args).is_some_and(|runner| runner.project().is_some()));
         connection.masks_results = matches!(endpoint, ResolvedEndpoint::OpenApi { .. });
         dependencies.startup.installed();
         // Many servers load their libraries only after the handshake.

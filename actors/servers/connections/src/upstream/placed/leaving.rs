@@ -32,7 +32,11 @@ pub(in crate::upstream) async fn finish_calls(connection_pool: &UpstreamConnecti
     let leaving = &connection_pool.leaving;
     leaving.hold_until(deadline.instant() + HAND_OVER_TIMEOUT);
     // From here on, a call is either in its table already, or notices that it has to wait.
-    let _ = timeout_at(deadline.instant(), await_short_calls(connection_pool, Duration::MAX)).await; // the hand-over follows either way
+    let _ = timeout_at(
+        deadline.instant(),
+        await_short_calls(connection_pool, Duration::MAX),
+    )
+    .await; // the hand-over follows either way
     leaving.hold_until(Instant::now() + HAND_OVER_TIMEOUT);
 }
 

@@ -52,6 +52,8 @@ pub(in crate::upstream) struct Connection {
     pub info: Arc<UpstreamInfo>,
     /// Whether a header contains the caller's name.
     pub has_caller_placeholder: bool,
+    /// Whether the server is a deployed project, whose requests name their caller.
+    pub is_deployed: bool,
     /// The names of the client's headers that the server gets.
     pub pass_headers: Vec<String>,
     /// Whether credentials are also masked in successful results: a service's link to its next page repeats the query.
@@ -125,6 +127,7 @@ impl Connection {
             connection_context,
             info: Arc::new(info),
             has_caller_placeholder: false,
+            is_deployed: false,
             pass_headers: Vec::new(),
             masks_results: false,
             link,

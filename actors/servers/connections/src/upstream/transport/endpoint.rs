@@ -17,6 +17,7 @@ use crate::upstream::stored_lists::StoredLists;
 use troupe_logins::BearerToken;
 use troupe_packages::installations::Installations;
 use troupe_packages::package_locks::PackageLocks;
+use troupe_packages::project::ProjectStore;
 use troupe_processes::environment::inherited_passwords;
 use troupe_processes::process::ProcessLimits;
 use troupe_processes::process::orphans::OrphanGuard;
@@ -208,6 +209,8 @@ pub struct UpstreamSettings {
     pub server_files: Option<Arc<ServerFiles>>,
     /// Without them, each node resolves the versions of packages by itself.
     pub package_locks: Option<Arc<PackageLocks>>,
+    /// The code of deployed servers.
+    pub projects: Option<ProjectStore>,
     /// How old the releases must be that a new installation in the sandbox gets.
     pub library_age_min: std::time::Duration,
     /// Without them, a session at a server ends with its connection.
@@ -257,6 +260,7 @@ impl Default for UpstreamSettings {
             start_queue: Arc::default(),
             server_files: None,
             package_locks: None,
+            projects: None,
             library_age_min: std::time::Duration::ZERO,
             stored_sessions: None,
             stored_lists: None,

@@ -1,7 +1,7 @@
 //! The archive of a bundle: downloaded, checked and unpacked once on each node.
 
 use std::fs::{self, File};
-use std::io::{self, BufReader, Read};
+use std::io::{self, BufReader, Read, Seek};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
@@ -182,7 +182,9 @@ fn unpack_once(archive: &Path, folder: PathBuf) -> Result<PathBuf, String> {
     }
     let temporary = temporary_in(folder.parent().unwrap_or(&folder))?;
     let unpacked = temporary.path().join("unpacked");
-    unpack(archive, &unpacked).map_err(|error| format!("the bundle cannot be unpacked ({error})"))?;
+    File::open(archive)
+        .and_then(|file| unpack(BufReader::new(file), &unpacked))
+        .map_err(|error| format!("the bundle cannot be unpacked ({error})"))?;
     if !unpacked.join(manifest::FILE).is_file() {
         return Err(format!(
             "the archive is not an MCP bundle, because {} is missing",
@@ -196,8 +198,9 @@ fn unpack_once(archive: &Path, folder: PathBuf) -> Result<PathBuf, String> {
     }
 }
 
-fn unpack(archive: &Path, folder: &Path) -> io::Result<()> {
-    let mut archive = ZipArchive::new(BufReader::new(File::open(archive)?))?;
+/// Unpacks a ZIP archive into a folder without links, and leaves out those of the archive.
+pub(crate) fn unpack(archive: impl Read + Seek, folder: &Path) -> io::Result<()> {
+    let mut archive = ZipArchive::new(archive)?;
     if archive.len() > FILES_MAX {
         return Err(io::Error::other(format!(
             "the archive has more than {FILES_MAX} files"
@@ -208,7 +211,7 @@ fn unpack(archive: &Path, folder: &Path) -> io::Result<()> {
         let mut entry = archive.by_index(index)?;
         let Some(path) = entry.enclosed_name() else {
             return Err(io::Error::other(
-                "the archive contains a path outside of the bundle's folder",
+                "the archive contains a path outside of its folder",
             ));
         };
         let path = folder.join(path);
@@ -301,10 +304,7 @@ mod tests {
         let data = tempfile::tempdir().unwrap();
         for (files, expected) in [
             (&[("readme.txt", "x")][..], "is not an MCP bundle"),
-            (
-                &[("../manifest.json", "{}")][..],
-                "outside of the bundle's folder",
-            ),
+            (&[("../manifest.json", "{}")][..], "outside of its folder"),
         ] {
             let file = archive(data.path(), files);
             let refused = unpacked_from(&file, None, &data.path().join("bundles"))

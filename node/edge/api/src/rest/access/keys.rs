@@ -15,6 +15,7 @@ use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use super::key_descendants;
+use crate::rest::servers::deploy;
 use crate::state::ApiState;
 use crate::status::findings::ChangeWarnings;
 
@@ -65,9 +66,12 @@ async fn create_key(
     State(state): State<ApiState>,
     caller: Caller,
     headers: HeaderMap,
-    ApiJson(new): ApiJson<NewKey>,
+    ApiJson(mut new): ApiJson<NewKey>,
 ) -> ApiResult<impl IntoResponse> {
     let is_own = !caller.principal.may(Role::Admin);
+    if !is_own && let Some(scope) = &mut new.scope.deploy {
+        scope.registered_at = Some(deploy::deployed_server(&state, &scope.server)?.created_at);
+    }
     let subject = state.naming_user(
         &caller,
         &format!("{} ({})", new.name, new.role),

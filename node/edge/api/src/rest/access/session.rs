@@ -78,7 +78,7 @@ async fn sign_in(state: &ApiState, request: LoginRequest) -> ApiResult<(Principa
                 )
             })?;
             state.check_vouched(&principal)?;
-            state.confine_scim_key(&principal, "/api/v1/login")?;
+            state.confine_key(&principal, "/api/v1/login")?;
             let token = state.access.open_session(&principal).await?;
             Ok((Principal::clone(&principal), token))
         }

@@ -15,6 +15,8 @@ use troupe_cluster::propagation::{IndexChange, note_dry_run, note_index_change};
 use troupe_edge::extract::{DocumentJson, OptionalJson};
 use troupe_edge::peer::{self, FromNode};
 use troupe_edge::{ApiError, ApiPath, ApiQuery, ApiResult, Caller};
+use troupe_protocol::access::Principal;
+use troupe_protocol::id::NodeId;
 use troupe_protocol::{
     api::{Page, PageQuery},
     error::Code,
@@ -38,12 +40,13 @@ use crate::state::ApiState;
 use crate::status::findings::ChangeWarnings;
 
 /// Routes that read a registry or install packages, with timeouts of their own.
-pub const SLOW_PATHS: [&str; 5] = [
+pub const SLOW_PATHS: [&str; 6] = [
     "/api/v1/catalog-upgrades",
     "/api/v1/catalogs/{name}",
     "/api/v1/catalogs/{name}/refresh",
     "/api/v1/catalog-entries/{name}/install",
     "/api/v1/servers/{name}/upgrade",
+    "/api/v1/servers/{name}/deploy",
 ];
 const UPGRADE_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 
@@ -354,7 +357,7 @@ async fn check_versions(State(state): State<ApiState>) -> Json<VersionCheck> {
 }
 
 /// Changes the version or the libraries of a server, and reports what changes. The installed version runs until the new one has passed
-/// its test. If the new one then does not start, the upgrade fails and is taken back.
+/// its test. If the new one then does not start, the upgrade fails and is taken back. Owners who may deploy a server can undo its last deploy.
 #[utoipa::path(
     post, path = "/api/v1/servers/{name}/upgrade", tag = "catalogs", params(("name" = ServerName, Path)),
     request_body = Upgrade, responses((status = 200, body = UpgradeReport))
@@ -369,22 +372,16 @@ async fn upgrade_server(
     if request.dry_run {
         note_dry_run();
     }
-    // The node that runs the server needs the packages, and has the homes and the allowed paths.
-    let owner = state.upstreams.local_servers().node_of_shared_process(&name);
-    if let Some(owner) = owner.filter(|owner| *owner != state.node_id && forwarded.is_none()) {
-        let unsendable = |error: String| ApiError::new(Code::Internal, error);
-        let body = serde_json::to_vec(&request).map_err(|error| unsendable(error.to_string()))?;
-        let request = Request::post(format!("/api/v1/servers/{name}/upgrade"))
-            .header(header::CONTENT_TYPE, "application/json");
-        let request = request
-            .body(Body::from(body))
-            .map_err(|error| unsendable(error.to_string()))?;
-        return peer::send(
-            &state.peers,
+    state.check_upgrade(&caller.principal, &name, &request)?;
+    if forwarded.is_none()
+        && let Some(owner) = other_node_of(&state, &name)
+    {
+        return send_to_owner(
+            &state,
             owner,
-            request,
+            &format!("{name}/upgrade"),
+            &request,
             &caller.principal,
-            Deadline::within(UPGRADE_TIMEOUT),
         )
         .await;
     }
@@ -404,6 +401,37 @@ async fn upgrade_server(
     let upgraded = upgraded?;
     note_index_change(IndexChange::ServerTools(name));
     Ok(Json(upgraded).into_response())
+}
+
+/// The node that runs the server, unless it is this one. It needs the packages, and has the homes and the allowed paths.
+pub(super) fn other_node_of(state: &ApiState, name: &ServerName) -> Option<NodeId> {
+    let owner = state.upstreams.local_servers().node_of_shared_process(name);
+    owner.filter(|owner| *owner != state.node_id)
+}
+
+/// `path` lies below that of the servers.
+pub(super) async fn send_to_owner(
+    state: &ApiState,
+    owner: NodeId,
+    path: &str,
+    body: &(impl serde::Serialize + Sync),
+    principal: &Principal,
+) -> ApiResult<Response> {
+    let unsendable = |error: String| ApiError::new(Code::Internal, error);
+    let body = serde_json::to_vec(body).map_err(|error| unsendable(error.to_string()))?;
+    let request =
+        Request::post(format!("/api/v1/servers/{path}")).header(header::CONTENT_TYPE, "application/json");
+    let request = request
+        .body(Body::from(body))
+        .map_err(|error| unsendable(error.to_string()))?;
+    peer::send(
+        &state.peers,
+        owner,
+        request,
+        principal,
+        Deadline::within(UPGRADE_TIMEOUT),
+    )
+    .await
 }
 
 /// Returns the restrictions that a sandbox with allowed hosts has on this node, and that of commands without one.

@@ -4,6 +4,7 @@ mod builtin;
 pub(super) mod calls;
 pub mod catalogs;
 mod changes;
+pub(crate) mod deploy;
 pub(super) mod descriptions;
 mod details;
 pub(super) mod former;
@@ -29,6 +30,7 @@ pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(routes!(details::list_servers, changes::register_server))
         .routes(routes!(import::import_servers))
+        .routes(routes!(deploy::deploy_server))
         .routes(routes!(former::show_former))
         .routes(routes!(health::test_server))
         .routes(routes!(health::probe_server))

@@ -11,7 +11,7 @@ use futures::future::BoxFuture;
 use serde_json::value::RawValue;
 use std::sync::Arc;
 use troupe_outbound::UpstreamError;
-use troupe_outbound::caller_name::CallerHeaders;
+use troupe_outbound::caller_name::{self, CallerHeaders};
 use troupe_policy::CALLS;
 use troupe_protocol::error::Code;
 use troupe_protocol::failure::Failure;
@@ -77,13 +77,13 @@ impl PooledServer {
                 id,
             };
             let caller = self.caller_headers(&connection, id, method);
-            let emptied = outgoing.params_without_roots(connection.info.era);
+            let adapted = self.adapted_params(&connection, id, outgoing);
             let call = TransportCall {
                 caller: caller.as_deref(),
                 id,
                 method,
                 name: outgoing.name,
-                params: emptied.as_deref().or(outgoing.params),
+                params: adapted.as_deref().or(outgoing.params),
                 client: outgoing.client,
                 wants_progress: outgoing.wants_progress,
                 mirrors: mirrors.map(Vec::as_slice),
@@ -213,8 +213,27 @@ impl PooledServer {
         }
         let principal = self.calls.principal_of(id)?;
         let pass_headers: &[String] = if passes { &connection.pass_headers } else { &[] };
-        let name = self.gate.caller_name(&principal);
-        Some(Box::new(CallerHeaders::new(name, &principal, pass_headers)))
+        let identity = self.gate.caller_identity(&principal);
+        Some(Box::new(CallerHeaders::new(identity, &principal, pass_headers)))
+    }
+
+    /// The parameters for this server, if they differ from the caller's: without roots, or with the caller for a deployed server.
+    fn adapted_params(
+        &self,
+        connection: &Connection,
+        id: u64,
+        outgoing: &OutgoingRequest<'_>,
+    ) -> Option<Box<RawValue>> {
+        let emptied = outgoing.params_without_roots(connection.info.era);
+        if !connection.is_deployed {
+            return emptied;
+        }
+        let principal = self.calls.principal_of(id);
+        let identity = principal.map(|principal| self.gate.caller_identity(&principal));
+        Some(caller_name::params_with_caller(
+            emptied.as_deref().or(outgoing.params),
+            identity.as_ref(),
+        ))
     }
 }
 

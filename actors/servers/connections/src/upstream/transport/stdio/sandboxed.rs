@@ -104,6 +104,10 @@ pub(super) async fn spawn(
         }
         let installation = Installation::new(&runner, line, allowed, files, &dependencies.log)?;
         let installed = destination.provide(installation).await.map_err(not_installed)?;
+        if runner.project().is_some() {
+            // They may be the credentials of a registry.
+            request.env.retain(|name, _| !is_for_installation(name));
+        }
         installed.run_with(&mut request).await.map_err(not_installed)?;
         request.args = runner.args;
         package = Some(installed);
@@ -224,6 +228,7 @@ fn destination(
         server: server.clone(),
         packages: files.of(server).join(PACKAGES),
         locks: settings.package_locks.clone(),
+        projects: settings.projects.clone(),
         is_trial: !matches!(options.file_persistence, FilePersistence::All { .. }),
         libraries: options.libraries,
         library_age_min: settings.library_age_min,
