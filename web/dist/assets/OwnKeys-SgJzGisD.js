@@ -1,1 +1,0 @@
-import{Ui as e,ci as r,zi as n}from"./index-DNJ30OJ_.js";import{t}from"./PageFrame-Bkj65Yj-.js";import{t as i}from"./KeyList-Dss9oPmA.js";function a(a){r(`19bzorp`,r=>{n(()=>{e.title=`My API keys and clients · Troupe`})}),t(a,{title:`My API keys and clients`,children:(e,r)=>{i(e,{})},$$slots:{default:!0}})}export{a as default};
