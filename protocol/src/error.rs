@@ -192,7 +192,7 @@ codes! {
         "Find the full name with `troupe catalog search WORDS`.";
     NotInstallable = 2021, 422, "entry not installable",
         "The entry lacks a value, a program or a supported distribution, or its server failed the test. Nothing was saved.",
-        "Provide what the error message names. `troupe catalog show ENTRY` lists the inputs.";
+        "Correct what the error message names. For an entry of a catalogue, `troupe catalog show ENTRY` lists the inputs.";
     InvalidSetup = 2022, 422, "invalid setup",
         "A file of the setup has an error, or one of its expectations does not hold. Nothing was changed.",
         "Correct the lines that the error message names.";

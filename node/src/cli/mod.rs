@@ -210,9 +210,9 @@ enum Command {
     Doctor(doctor::DoctorArgs),
     /// Remember another node and an API key for later commands.
     ///
-    /// The command asks for the key, or reads it from standard input, and saves it in ~/.config/troupe/login.json, which only you
-    /// can read. --node and --data override the login. `troupe client add` uses only its node, so give the client a key of its own
-    /// with --key. The commands up, stop, doctor, service, model and connect ignore the login.
+    /// At a terminal, a node with single sign-on gives you a key through your browser. Otherwise the command asks for the key, or
+    /// reads it from standard input. It saves the key in ~/.config/troupe/login.json, which only you can read. --node and --data
+    /// override the login. The commands up, stop, doctor, service, model and connect ignore it.
     Login(login::LoginArgs),
     /// Forget the node and the key of `troupe login`.
     Logout,

@@ -94,6 +94,15 @@ pub enum DateSource {
 }
 
 impl InstalledPackage {
+    /// The deployed code with this SHA-256.
+    pub fn of_deployed(code: &str) -> Self {
+        Self {
+            name: Some("deployed version".to_owned()),
+            version: Some(super::deployment::short_code(code).to_owned()),
+            ..Self::default()
+        }
+    }
+
     /// Such as `mcp-server-time 2025.9.25, with libraries as of 2025-09-25`.
     pub fn summary(&self) -> String {
         let package = match (&self.name, &self.version) {

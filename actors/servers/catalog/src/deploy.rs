@@ -56,12 +56,36 @@ impl CatalogInstaller {
                 .extend(present.into_iter().flat_map(|present| present.command.clone()));
         }
         let project = self.store(archive, request.command, by).await?;
+        self.check_changes_show(&server, &project.deployment.code).await?;
         let target = UpgradeTarget {
             request: &Upgrade::default(),
             project: Some(&project),
             setup_source: None,
         };
         self.replace(claim, &server, target).await
+    }
+
+    /// Refuses code with a changed file that the server would not see.
+    async fn check_changes_show(&self, server: &ServerEntry, code: &str) -> Result<(), CatalogError> {
+        let homes = self.catalogs.parts.placement.snapshots(server);
+        let private = homes.and_then(|homes| homes.shared_home(None));
+        let Some((runner, private)) =
+            PackageRunner::of_transport(server.operation.transport.as_ref()).zip(private)
+        else {
+            return Ok(());
+        };
+        let projects = self.catalogs.projects();
+        // A deploy is also the remedy for lost code.
+        let Ok(former) = projects.read(runner.project().unwrap_or_default()).await else {
+            return Ok(());
+        };
+        let new = projects
+            .read(code)
+            .await
+            .map_err(|error| not_installable(error.to_string()))?;
+        let checked = blocking(move || new.check_changes_show(&former, runner.tool, &private)).await;
+        let checked = checked.map_err(|error| not_installable(error.to_string()))?;
+        checked.map_err(|error| not_installable(format!("{} is unchanged: {error}", server.name)))
     }
 
     async fn store(

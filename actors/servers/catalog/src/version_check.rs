@@ -22,6 +22,8 @@ pub(super) enum UnknownVersion {
     NoPackage,
     #[error("the package is named by a URL, a path or an alias, so no registry has its versions")]
     NoRegistry,
+    #[error("it runs deployed code, and gets a new version with `troupe server deploy`")]
+    Deployed,
     #[error("the server has not answered with its present package; see `troupe server list`")]
     NotInstalled,
     #[error("the package's registry did not answer: {0}")]
@@ -31,6 +33,9 @@ pub(super) enum UnknownVersion {
 /// The name of the package whose registry knows a server's versions.
 pub(super) fn package_of(server: &ServerEntry) -> Result<String, UnknownVersion> {
     let runner = runner_of(&server.operation).ok_or(UnknownVersion::NoPackage)?;
+    if runner.project().is_some() {
+        return Err(UnknownVersion::Deployed);
+    }
     let name = runner.registry_package().ok_or(UnknownVersion::NoRegistry)?;
     Ok(name.to_owned())
 }

@@ -58,7 +58,7 @@ pub fn package_in(runner: &PackageRunner, lock: &str) -> InstalledPackage {
 }
 
 /// PyPI does not tell these spellings apart (PEP 503).
-fn normal_name(tool: PackageTool, name: &str) -> String {
+pub(crate) fn normal_name(tool: PackageTool, name: &str) -> String {
     match tool {
         PackageTool::Npm => name.to_owned(),
         PackageTool::Uv => name.to_ascii_lowercase().replace(['_', '.'], "-"),

@@ -27,16 +27,7 @@ fn path(target: &Target, id: KeyId) -> Result<PathBuf, CliError> {
         (Some(_), None, Some(of_login)) => of_login,
         _ => data_folder(target)?,
     };
-    Ok(folder.join(file_name(id)))
-}
-
-fn file_name(id: KeyId) -> String {
-    format!("client-{id}.key")
-}
-
-/// Whether the key was created with `troupe login`.
-pub fn is_of_login(id: KeyId) -> bool {
-    troupe_machine::login_folder().is_some_and(|folder| folder.join(file_name(id)).exists())
+    Ok(folder.join(format!("client-{id}.key")))
 }
 
 /// The target with the client's key.
@@ -90,15 +81,25 @@ pub async fn create(target: &Target, name: &str, entry: &str) -> Result<KeyId, C
 
 /// Deletes the key's file and revokes the key. A failure is only a note, because the entry has changed already.
 pub async fn revoke(target: &Target, id: KeyId, output: Output) {
+    let own = with_key(target, id).ok().and_then(|own| own.key);
     let was_here = path(target, id).is_ok_and(|path| fs::remove_file(path).is_ok());
     let mut target = target.clone();
-    target.key = crate::login::saved_key_for(&target); // --key may be the entry's next key, which cannot revoke others
+    // --key may be the entry's next key, which cannot revoke others.
+    target.key = match (&target.node, &target.data) {
+        (Some(_), None) => crate::login::saved_key_for(&target).or(own),
+        _ => None,
+    };
     let revoked = async { Client::find(&target)?.delete(&["keys", &id.to_string()]).await };
+    let node = target
+        .node
+        .as_ref()
+        .map(|node| format!(" --node {node}"))
+        .unwrap_or_default();
     if let Err(error) = revoked.await
         && !(was_here && error.has_code(Code::KeyNotFound))
     {
         output.note(&format!(
-            "note: the client's key was not revoked ({error}); run `troupe key revoke {id}`"
+            "note: the client's key was not revoked ({error}); run `troupe key revoke {id}{node}`"
         ));
     }
 }

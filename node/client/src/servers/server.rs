@@ -84,8 +84,8 @@ pub enum ServerCommand {
     /// Go back to the last command or URL with which a server worked, with its variables, headers and sandbox.
     ///
     /// The command shows what changes. A value that was deleted must be entered again: at a terminal, the command asks for it. After
-    /// a change of a sandboxed package, the server also gets its former libraries and files, as with `troupe catalog upgrade --undo
-    /// --restore-files`.
+    /// a change of a sandboxed package, or a deploy, the server also gets its former libraries, as with `troupe catalog upgrade
+    /// --undo`. Its files stay.
     Revert(revert::RevertArgs),
     /// Rename a server.
     ///

@@ -190,6 +190,13 @@ async fn owners_and_a_key_deploy_only_what_they_were_granted() {
         .failed();
     node.cli(&undo).await.ok();
     assert_eq!(version(&node, "desk").await, "1.0.0");
+    let shown = node.cli(&["server", "show", "desk", "--key", &ada]).await.ok();
+    assert!(
+        shown
+            .lines()
+            .any(|line| line.contains("(1.0.0)") && line.ends_with("in use")),
+        "{shown}"
+    );
 
     let with_ci = node.api.with_key(Some(&ci));
     for path in ["/api/v1/me", "/api/v1/servers/desk", "/api/v1/keys", "/v1/models"] {
@@ -265,6 +272,16 @@ async fn a_backup_has_the_code_of_a_python_project() {
     // A later deploy keeps the command.
     fs::write(folder.join("greeting.txt"), "Hello").unwrap();
     deploy(&old, "desk", &folder, &[]).await.ok();
+    // What the server writes stays, also over a revert, and hides no change.
+    text(&old.api, "desk", "write", json!({ "target": "greeting.txt" })).await;
+    fs::write(folder.join("greeting.txt"), "Welcome").unwrap();
+    assert!(
+        deploy(&old, "desk", &folder, &[])
+            .await
+            .failed()
+            .contains("changes greeting.txt")
+    );
+    old.cli(&["server", "revert", "desk"]).await.ok();
     let backup = old.scratch().join("cluster.backup");
     let backup = backup.to_str().unwrap();
     old.cli_with_passphrase(&["backup", backup]).await.ok();
@@ -275,7 +292,7 @@ async fn a_backup_has_the_code_of_a_python_project() {
         .ok();
     let api = new.api.with_key(Some(&old.key));
     let read = text(&api, "desk", "read", json!({ "target": "greeting.txt" })).await;
-    assert!(read.contains("Hello"), "{read}");
+    assert!(read.contains("written"), "{read}");
 }
 
 #[tokio::test]
@@ -307,7 +324,10 @@ async fn an_installation_reaches_a_git_host_only_if_it_is_allowed() {
     let _host = ServerProcess::start(&line.map(str::to_owned).to_vec(), &[]).await;
     let host = format!("localhost:{port}");
     let command = ["--", "npx", "-y", &format!("git+http://{host}/.git")];
-    let test = async |options: &[&str]| node.cli(&[&["server", "test", "desk"], options, &command].concat()).await;
+    let test = async |options: &[&str]| {
+        node.cli(&[&["server", "test", "desk"], options, &command].concat())
+            .await
+    };
     test(&["--sandbox"]).await.failed();
     test(&["--allow-host", &host]).await.ok();
 }

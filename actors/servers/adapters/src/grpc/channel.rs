@@ -131,9 +131,9 @@ impl GrpcService {
     /// A client that can send one request.
     pub async fn client(&self) -> Result<Grpc<MeteredChannel>, Status> {
         let channel = MeteredChannel {
- channel: self.channel.clone(),
- meter: self.meter.clone(),
-};
+            channel: self.channel.clone(),
+            meter: self.meter.clone(),
+        };
         let mut client = Grpc::with_origin(channel, self.origin.clone())
             .accept_compressed(CompressionEncoding::Gzip)
             .accept_compressed(CompressionEncoding::Deflate)

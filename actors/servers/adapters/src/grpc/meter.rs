@@ -89,7 +89,10 @@ mod tests {
             let meter = ResponseMeter::new(BudgetHolder::named("ada"));
             let _ = meter.add(counted_bytes);
             let body = Body::new(Full::new(bytes::Bytes::from(vec![0; 1 << 20])));
-            (meter.clone().counting(body).collect().await.is_ok(), meter.finish())
+            (
+                meter.clone().counting(body).collect().await.is_ok(),
+                meter.finish(),
+            )
         };
         assert_eq!(read(0).await, (true, Ok(())));
         assert_eq!(read(8 << 30).await, (false, Err(ResultDropped)));

@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 use tempfile::NamedTempFile;
 use troupe_outbound::runner::PackageTool;
 use troupe_processes::server_files::remove_folder;
-use troupe_protocol::server::deployment::short_code;
 use troupe_protocol::server::{DateSource, InstalledPackage};
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::blocking;
@@ -53,11 +52,9 @@ impl ProjectInstallation<'_> {
             PackageTool::Uv => self.with_uv().await?,
         };
         let package = InstalledPackage {
-            name: Some("deployed version".to_owned()),
-            version: Some(short_code(code).to_owned()),
             libraries_as_of,
             date_source,
-            newer_version: None,
+            ..InstalledPackage::of_deployed(code)
         };
         Ok(VersionResolution {
             package: Some(package),

@@ -63,6 +63,10 @@ impl PythonProject {
         !self.project.dependencies.is_empty() || !self.project.scripts.is_empty()
     }
 
+    pub(super) fn declared(&self) -> &[String] {
+        &self.project.dependencies
+    }
+
     /// The requirements of a project without a lock file.
     pub fn dependencies(&self) -> Result<String, ProjectError> {
         // A package of the same name in the node's registry would be another one.

@@ -2,7 +2,10 @@
 //!
 //! # Layout
 //! - here: the archive, and the command that it runs; `manifest`: what its files declare; `store`: where archives are kept
+//! - `lock_files`: whether they fit the manifest; `hidden_files`: changes that the server would not see
 
+mod hidden_files;
+mod lock_files;
 mod manifest;
 mod store;
 #[cfg(test)]
@@ -22,7 +25,7 @@ use manifest::NodeProject;
 pub(crate) use manifest::PythonProject;
 pub use store::ProjectStore;
 
-const TEXT_BYTES_MAX: u64 = 4 << 20;
+const TEXT_BYTES_MAX: u64 = 16 << 20;
 const VERSION_CHARS_MAX: usize = 64;
 pub(crate) const NPM_LOCK: &str = "package-lock.json";
 pub(crate) const UV_LOCK: &str = "uv.lock";
@@ -57,6 +60,18 @@ pub enum ProjectError {
     },
     #[error("pyproject.toml has {0}, for which Troupe needs a lock file; run `uv lock`")]
     NeedsLock(&'static str),
+    #[error("{file} does not have the declared dependency {dependency}; run `{command}`")]
+    StaleLock {
+        file: &'static str,
+        dependency: String,
+        command: &'static str,
+    },
+    #[error(
+        "this version changes {}, which the server has changed too, so that it would keep its own. If that is the server's data, \
+         name it in .gitignore; otherwise ship it under another name, and do not write to it",
+        .0.join(", ")
+    )]
+    HiddenFiles(Vec<String>),
     #[error("the project has no script; name its command after --, such as `-- {example}`")]
     NoScript { example: &'static str },
     #[error("the project has the scripts {}; name one after --", .0.join(", "))]
@@ -115,11 +130,13 @@ impl ProjectArchive {
             }
             (Some(node), _) if !needs_python => {
                 self.check_locks(&OTHER_NODE_LOCKS, &[NPM_LOCK])?;
+                lock_files::check_npm(self)?;
                 (PackageTool::Npm, node.version.clone(), node.only_script())
             }
             (_, python) => {
                 self.check_locks(&OTHER_PYTHON_LOCKS, &[UV_LOCK, REQUIREMENTS])?;
                 let python = python.unwrap_or_default();
+                lock_files::check_uv(self, &python)?;
                 (PackageTool::Uv, python.version(), python.only_script())
             }
         };

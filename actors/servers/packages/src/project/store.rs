@@ -73,7 +73,9 @@ impl ProjectStore {
         self.references.put(&key, reference).await
     }
 
-    pub(crate) async fn read(&self, code: &str) -> io::Result<ProjectArchive> {
+    /// # Errors
+    /// When no reachable node has the archive.
+    pub async fn read(&self, code: &str) -> io::Result<ProjectArchive> {
         let missing = |reason: String| {
             let version = short_code(code);
             io::Error::other(format!(

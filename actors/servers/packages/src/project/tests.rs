@@ -48,7 +48,7 @@ fn a_project_runs_its_only_script() {
             "Npm sh -c node .",
         ),
         (
-            &[NODE, ("yarn.lock", ""), ("package-lock.json", "")],
+            &[NODE, ("yarn.lock", ""), ("package-lock.json", "{}")],
             "Npm node dist/a.js",
         ),
         (&[NODE, ("yarn.lock", "")], "does not read yarn.lock"),
@@ -79,4 +79,32 @@ fn a_command_reaches_no_secret_and_no_option_of_the_installation() {
     );
     assert!(plan(&[script], &[]).contains("must not refer to a secret"));
     assert!(plan(&[NODE], &["--registry=http://other.test", "node"]).contains("must begin with a program"));
+}
+
+#[test]
+fn a_lock_file_has_the_declared_dependencies() {
+    let lock = r#"[[package]]
+source = { editable = "." }
+metadata.requires-dist = [
+    { name = "my-lib", extras = ["cli"], specifier = ">=2024.1,<2025" },
+    { name = "idna", marker = "os_name == 'nt'" },
+    { name = "core", editable = "libs/core" },
+]"#;
+    for (dependency, is_locked) in [
+        ("My_Lib[cli] (<2025, >= 2024.01)", true),
+        ("idna; os_name == \"nt\"", true),
+        ("core>=1", true),
+        ("my-lib[cli]>=2024.2,<2025", false),
+        ("my-lib[web]>=2024.1,<2025", false),
+        ("idna>=3", false),
+        ("six", false),
+    ] {
+        let manifest = format!("project.dependencies = ['{dependency}']");
+        let planned = plan(&[("pyproject.toml", &manifest), ("uv.lock", lock)], &["desk"]);
+        assert_eq!(planned == "Uv desk", is_locked, "{dependency}: {planned}");
+    }
+    for (range, expected) in [("4", "Npm"), ("3", "does not have the declared dependency zod")] {
+        let lock = format!(r#"{{ "packages": {{ "": {{ "dependencies": {{ "zod": "{range}" }} }} }} }}"#);
+        assert!(plan(&[NODE, ("package-lock.json", &lock)], &[]).contains(expected));
+    }
 }

@@ -158,6 +158,15 @@ pub fn own_key(entry: &Value) -> Option<KeyId> {
     word_after(&words(entry), client_key::FLAG)?.parse().ok()
 }
 
+/// The node that an entry names without a data folder.
+pub fn other_node(entry: &Value) -> Option<&str> {
+    let words = words(entry);
+    if words.contains(&"--data") {
+        return None;
+    }
+    word_after(&words, "--node")
+}
+
 /// The program of an entry, if it is named by its path and does not exist.
 pub fn missing_program(entry: &Value) -> Option<&str> {
     let program = words(entry).into_iter().next()?;

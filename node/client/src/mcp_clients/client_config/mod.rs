@@ -326,12 +326,12 @@ async fn remove(target: &Target, args: &RemoveArgs, output: Output) -> Result<Ex
     }
     file.write(false)?;
     if let Some(id) = entry.as_ref().and_then(entry::own_key) {
-        let target = if client_key::is_of_login(id) {
-            &crate::login::with_saved(target, output)?
-        } else {
-            target
-        };
-        client_key::revoke(target, id, output).await;
+        let of_login = entry.as_ref().and_then(entry::other_node).map(|node| Target {
+            node: Some(node.to_owned()),
+            data: None,
+            ..target.clone()
+        });
+        client_key::revoke(of_login.as_ref().unwrap_or(target), id, output).await;
     }
     output.show(to_json(&edited)?, |edited: EditResult| {
         format!(

@@ -227,18 +227,16 @@ async fn wait_for_tools(client: &Client, name: &str) {
     }
 }
 
-/// Takes back the last change of a package, with its files if it has any.
+/// Takes back the last change of a package. Its files stay: they have what the server has answered since.
 pub async fn undo_upgrade(
     client: &Client,
     name: &str,
     change: crate::change::ChangeArgs,
     output: Output,
 ) -> Result<(), CliError> {
-    let operation = client.get(&["servers", name], &[]).await?["operation"].take();
     let args = UpgradeArgs {
         name: name.to_owned(),
         undo: true,
-        restore_files: !operation["sandbox"].is_null() && operation["stateless"] != true,
         dry_run: change.dry_run,
         yes: change.yes,
         ..UpgradeArgs::default()

@@ -10,7 +10,7 @@ use base64::{Engine, engine::general_purpose::STANDARD};
 use clap::Args;
 use troupe_protocol::server::catalog::{Difference, UpgradeReport};
 use troupe_protocol::server::deployment::short_code;
-use troupe_protocol::server::{DeployRequest, Operation, Transport};
+use troupe_protocol::server::{DeployRequest, ServerDetail};
 
 use super::process::SandboxArgs;
 use super::start::wait_for_test;
@@ -85,15 +85,17 @@ fn describe(name: &str, mut report: UpgradeReport) -> String {
 }
 
 /// The lines of `server show`.
-pub(super) fn lines(operation: &Operation) -> Vec<(&'static str, String)> {
-    let Some(Transport::Stdio { args, .. }) = &operation.transport else {
-        return Vec::new();
-    };
-    let runs = |code: &str| args.iter().any(|arg| arg.ends_with(code));
-    let present = operation
+pub(super) fn lines(detail: &ServerDetail) -> Vec<(&'static str, String)> {
+    let operation = &detail.operation;
+    let in_use = detail
+        .package
+        .as_ref()
+        .and_then(|package| package.version.as_deref());
+    let mut codes = operation
         .deployments
         .iter()
-        .position(|deployment| runs(&deployment.code));
+        .map(|deployment| short_code(&deployment.code));
+    let present = codes.position(|code| Some(code) == in_use);
     let mut lines = Vec::new();
     for (position, deployment) in operation.deployments.iter().enumerate() {
         let version = deployment.version.as_ref().map(|version| format!(" ({version})"));

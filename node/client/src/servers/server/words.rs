@@ -74,7 +74,7 @@ pub fn describe_detail(detail: ServerDetail) -> String {
         "package",
         or_dash(detail.package.as_ref().map(|package| package.summary())),
     );
-    for (label, value) in super::deploy::lines(operation) {
+    for (label, value) in super::deploy::lines(&detail) {
         line(label, value);
     }
     line("as is", if operation.as_is { "yes" } else { "" }.to_owned());

@@ -87,6 +87,7 @@ impl EdgeState {
 
 /// Whether this is the server of a deploy key, under its first or a later name.
 fn is_for(scope: &DeployScope, server: &ServerEntry) -> bool {
-    let has_name = server.name.as_str() == scope.server || server.operation.former_names.contains(&scope.server);
+    let has_name =
+        server.name.as_str() == scope.server || server.operation.former_names.contains(&scope.server);
     has_name && scope.registered_at == Some(server.created_at)
 }

@@ -1,8 +1,10 @@
 //! Packs the files of a project that Git would track. The same files give the same archive.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::io::{self, Cursor, Write};
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use ignore::WalkBuilder;
 use troupe_protocol::server::deployment::PROJECT_BYTES_MAX;
@@ -67,17 +69,18 @@ impl PackedFolder {
             .ignore(false)
             .require_git(is_in_repository)
             .parents(is_in_repository);
-        walk.sort_by_file_name(Ord::cmp);
         walk.filter_entry(|entry| !NEVER_SENT.iter().any(|name| entry.file_name() == *name));
+        let mut paths = BTreeSet::from_iter(tracked_despite_rules(folder));
+        for entry in walk.build() {
+            paths.insert(entry.map_err(|error| failed(folder, &error))?.into_path());
+        }
         let mut zip = ZipWriter::new(Cursor::new(Vec::new()));
         let mut files = 0;
         let mut left_out = Vec::new();
-        for entry in walk.build() {
-            let entry = entry.map_err(|error| failed(folder, &error))?;
-            let path = entry.path();
-            let omission = match entry.file_type() {
-                Some(kind) if kind.is_dir() => continue,
-                Some(kind) if kind.is_file() => {
+        for path in paths.iter().filter(|path| *path != folder) {
+            let omission = match path.symlink_metadata().map_err(|error| failed(path, &error))? {
+                kind if kind.is_dir() => continue,
+                kind if kind.is_file() => {
                     add(&mut zip, folder, path).map_err(|error| failed(path, &error))?
                 }
                 _ => Some(Omission::NoFile),
@@ -98,6 +101,20 @@ impl PackedFolder {
             left_out,
         })
     }
+}
+
+/// The files that were added with `git add --force`. None without Git or a repository.
+fn tracked_despite_rules(folder: &Path) -> Vec<PathBuf> {
+    let args = ["ls-files", "-z", "--cached", "--ignored", "--exclude-standard"];
+    let listed = Command::new("git").args(args).current_dir(folder).output();
+    let listed = listed.map(|listed| listed.stdout).unwrap_or_default();
+    let names = String::from_utf8_lossy(&listed);
+    let is_sent = |name: &&str| !name.split('/').any(|part| NEVER_SENT.contains(&part));
+    let paths = names
+        .split_terminator('\0')
+        .filter(is_sent)
+        .map(|name| folder.join(name));
+    paths.filter(|path| path.exists()).collect()
 }
 
 fn too_large() -> io::Error {
@@ -166,5 +183,13 @@ mod tests {
         assert_eq!(packed.files, 3);
         write(".gitignore", "dist/");
         assert_eq!(PackedFolder::of(folder.path()).unwrap().archive, packed.archive);
+        for args in [&["init"][..], &["add", "--force", "dist"]] {
+            Command::new("git")
+                .args(args)
+                .current_dir(folder.path())
+                .output()
+                .unwrap();
+        }
+        assert_eq!(PackedFolder::of(folder.path()).unwrap().files, 4);
     }
 }

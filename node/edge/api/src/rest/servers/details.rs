@@ -3,10 +3,14 @@
 use axum::{Json, extract::State};
 use serde::Deserialize;
 use troupe_edge::{ApiPath, ApiQuery, ApiResult, Caller};
+use troupe_outbound::runner::PackageRunner;
 use troupe_protocol::{
     access::Role,
     health::HealthStatus,
-    server::{Audience, ServerDetail, ServerName, ServerPage, ServerQuery, ServerSummary, Transport},
+    server::{
+        Audience, InstalledPackage, ServerDetail, ServerName, ServerPage, ServerQuery, ServerSummary,
+        Transport,
+    },
     text::quoted,
 };
 use troupe_registry::RegistryError;
@@ -130,6 +134,15 @@ pub(super) async fn detail_of(
             detail.package = entry
                 .as_ref()
                 .and_then(|entry| state.registry.installed_package(entry));
+        }
+        // Those who cannot see the command must know which deploy is in use.
+        let transport = entry
+            .as_ref()
+            .and_then(|entry| entry.operation.transport.as_ref());
+        if let Some(code) = PackageRunner::project_of(transport) {
+            detail
+                .package
+                .get_or_insert_with(|| InstalledPackage::of_deployed(&code));
         }
         if let Some(note) = sharing::note(state, name, &detail.operation) {
             detail.sharing_note = Some(format!("{}; {}", note.effect, note.advice));
