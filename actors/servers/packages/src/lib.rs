@@ -4,8 +4,9 @@
 //! - [`installed`]: which installation a server uses; `installation::folder`: where that lies; [`installation`]: the run of npm or uv
 //! - [`versions`]: what an installation has resolved; [`package_locks`]: the same, replicated for other nodes
 //! - [`installations::bundle`]: MCP bundles; [`installations`]: the installations that run on this node
-//! - [`project`]: the code that a team has deployed; `installation::project` installs it
+//! - [`project`]: the code that a team has deployed; `installation::project` installs it; `hidden_files`: changes that its server would not see
 
+mod hidden_files;
 pub mod installation;
 pub mod installations;
 pub mod installed;

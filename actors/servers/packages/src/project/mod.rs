@@ -2,15 +2,15 @@
 //!
 //! # Layout
 //! - here: the archive, and the command that it runs; `manifest`: what its files declare; `store`: where archives are kept
-//! - `lock_files`: whether they fit the manifest; `hidden_files`: changes that the server would not see
+//! - `lock_files`: whether they fit the manifest
 
-mod hidden_files;
 mod lock_files;
 mod manifest;
 mod store;
 #[cfg(test)]
 mod tests;
 
+use std::collections::HashMap;
 use std::io::{self, Cursor, Read};
 use std::path::Path;
 
@@ -164,6 +164,17 @@ impl ProjectArchive {
             }
         }
         Ok(())
+    }
+
+    pub(crate) fn checksums(&self) -> Result<HashMap<String, u32>, ProjectError> {
+        let mut archive = self.open()?;
+        let mut checksums = HashMap::new();
+        for index in 0..archive.len() {
+            let entry = archive.by_index(index)?;
+            let path = entry.enclosed_name();
+            checksums.extend(path.map(|path| (path.to_string_lossy().into_owned(), entry.crc32())));
+        }
+        Ok(checksums)
     }
 
     fn open(&self) -> Result<ZipArchive<Cursor<&[u8]>>, ZipError> {

@@ -1,13 +1,12 @@
 //! A file that a server has written hides the one that later versions ship, because it may be the server's data.
 
-use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 
 use troupe_outbound::runner::PackageTool;
 use troupe_sandbox::layer;
 
-use super::{ProjectArchive, ProjectError};
 use crate::installation::{project, python_folder};
+use crate::project::{ProjectArchive, ProjectError};
 
 const NAMED_FILES_MAX: usize = 10;
 
@@ -48,16 +47,5 @@ impl ProjectArchive {
         } else {
             Err(ProjectError::HiddenFiles(hidden))
         }
-    }
-
-    fn checksums(&self) -> Result<HashMap<String, u32>, ProjectError> {
-        let mut archive = self.open()?;
-        let mut checksums = HashMap::new();
-        for index in 0..archive.len() {
-            let entry = archive.by_index(index)?;
-            let path = entry.enclosed_name();
-            checksums.extend(path.map(|path| (path.to_string_lossy().into_owned(), entry.crc32())));
-        }
-        Ok(checksums)
     }
 }
