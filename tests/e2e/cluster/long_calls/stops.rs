@@ -102,16 +102,21 @@ async fn the_call_of_a_disabled_server_is_unknown() {
 #[tokio::test]
 async fn a_drain_that_waits_for_a_call_holds_up_no_other_server() {
     let cluster = Cluster::start(2).await;
-    let name = Cluster::name(1);
-    let node = &cluster.nodes[0];
     let plain = concat!(env!("CARGO_MANIFEST_DIR"), "/servers/plain.mjs");
-    let runner = &cluster.nodes[1];
-    for server in ["busy", "other"] {
-        runner
+    let mut servers_of = [Vec::new(), Vec::new()];
+    for server in ["one", "two", "three"] {
+        cluster.nodes[0]
             .add_server_with(server, &["--stateless"], &["node".to_owned(), plain.to_owned()])
             .await;
-        node.cli(&["server", "move", server, &name]).await.ok();
+        servers_of[cluster.node_of(server).await].push(server);
     }
+    // One of the two nodes has at least two of the three servers.
+    let crowded = usize::from(servers_of[1].len() > servers_of[0].len());
+    let busy = servers_of[crowded][0];
+    let idle = servers_of[crowded][1];
+    let name = Cluster::name(crowded);
+    let runner = &cluster.nodes[crowded];
+    let node = &cluster.nodes[1 - crowded];
     let call = async |server: &str, tool: &str| {
         let path = format!("/api/v1/servers/{server}/tools/{tool}/call");
         node.api.post(&path, &json!({})).await.ok()
@@ -130,7 +135,7 @@ async fn a_drain_that_waits_for_a_call_holds_up_no_other_server() {
                     .then_some(())
             })
             .await;
-            call("other", "root").await;
+            call(idle, "root").await;
             let status = cluster.status(0).await.to_string();
             assert!(
                 !status.contains("draining"),
@@ -140,10 +145,10 @@ async fn a_drain_that_waits_for_a_call_holds_up_no_other_server() {
         let command = ["node", "drain", &name];
         let (drained, ()) = tokio::join!(node.cli(&command), other);
         drained.ok();
-        call("other", "root").await;
+        call(idle, "root").await;
     };
     tokio::select! {
-        answer = call("busy", "hang") => panic!("the drain has ended the call: {answer}"),
+        answer = call(busy, "hang") => panic!("the drain has ended the call: {answer}"),
         () = drain => {}
     }
 }
