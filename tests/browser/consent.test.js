@@ -213,8 +213,8 @@ test("a person signs in at the identity provider and connects three clients to T
   await page.getByRole("heading", { name: "Log in from a terminal?" }).waitFor();
   await assertAccessibleOnAllScreens(page, "command-login");
   await page.getByRole("button", { name: "Allow" }).click();
-  assert.deepEqual(await ended, [0, null], printed);
   await page.getByText("You can close this tab").waitFor();
+  assert.deepEqual(await ended, [0, null], printed);
   const authorization = `Bearer ${new URL(page.url()).searchParams.get("key")}`;
   assert.equal((await fetch(`${company.base}/api/v1/me`, { headers: { authorization } })).status, 401, "the key in the history has ended");
   await page.goto(company.base);

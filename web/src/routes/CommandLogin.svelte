@@ -24,7 +24,8 @@
     busy = true;
     error = null;
     try {
-      const name = `troupe login ${new Date().toISOString().slice(0, 19)}Z ${person}`.slice(0, 64).trim();
+      // Each key needs a name of its own, and a person's name may have characters that a key's cannot.
+      const name = `troupe login ${new Date().toISOString().slice(0, 10)} ${Math.random().toString(36).slice(2, 8)}`;
       const { id, key } = await keys.add({ name, role: session.me?.role ?? "user", user: session.me?.user ?? undefined, for_caller: !session.me?.user });
       answer({ id, key });
     } catch (reason) {

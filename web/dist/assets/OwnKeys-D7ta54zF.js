@@ -1,1 +1,0 @@
-import{Ui as e,ci as r,zi as n}from"./index-CzV8oexs.js";import{t}from"./PageFrame-5ElSk83i.js";import{t as i}from"./KeyList-DzqJ3Ag6.js";function a(a){r(`19bzorp`,r=>{n(()=>{e.title=`My API keys and clients · Troupe`})}),t(a,{title:`My API keys and clients`,children:(e,r)=>{i(e,{})},$$slots:{default:!0}})}export{a as default};

@@ -1,0 +1,1 @@
+import{Ui as e,ci as r,zi as n}from"./index-B7btH4Dv.js";import{t}from"./PageFrame-ClGjc-k_.js";import{t as i}from"./KeyList-CKrDu6bZ.js";function a(a){r(`19bzorp`,r=>{n(()=>{e.title=`My API keys and clients · Troupe`})}),t(a,{title:`My API keys and clients`,children:(e,r)=>{i(e,{})},$$slots:{default:!0}})}export{a as default};

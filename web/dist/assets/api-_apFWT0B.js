@@ -1,1 +1,0 @@
-import{Er as e,Fn as t,br as n,gr as r}from"./index-CzV8oexs.js";var i=500,a={list:(e,t)=>r(`/virtual`,{search:e,limit:i},t),detail:(e,t)=>r(n`/virtual/${e}`,void 0,t)},o=e=>t.addressOf(e.path),s=t=>e(`/connect`,{virtual:t});export{o as n,a as r,s as t};
