@@ -1,11 +1,12 @@
 // Real clients connect with nothing but the URL, and people consent in the browser. Each request goes to the next of three nodes.
 import assert from "node:assert/strict";
-import { execFileSync, spawn } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { dirname, join } from "node:path";
 import { after, before, test } from "node:test";
+import { promisify } from "node:util";
 import { Balancer } from "./support/balancer.js";
 import { act, assertAccessibleOnAllScreens, launch, open, visit } from "./support/browser.js";
 import { mcpRemote, python, typescript } from "./support/clients.js";
@@ -222,7 +223,8 @@ test("a person signs in at the identity provider and connects three clients to T
   await page.getByRole("region", { name: "Sign-in" }).getByText("share their state").waitFor();
   await page.getByRole("region", { name: "Separate windows" }).getByText("troupe client add claude-code").waitFor();
   await assertAccessibleOnAllScreens(page, "connect-with-sign-in");
-  execFileSync(BINARY, ["client", "add", "claude-code"], { env, stdio: "pipe" });
+  // The balancer runs in this process, so nothing may block.
+  await promisify(execFile)(BINARY, ["client", "add", "claude-code"], { env, timeout: 60_000 });
   const { command, args } = JSON.parse(readFileSync(join(home, ".claude.json"), "utf8")).mcpServers.troupe;
   const bridge = spawn(command, args, { env });
   context.after(() => bridge.kill());
