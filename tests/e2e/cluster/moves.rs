@@ -161,7 +161,7 @@ async fn a_planned_stop_finishes_running_calls_and_new_calls_wait() {
         process::signal(cluster.nodes[owner].pid(), "TERM");
         let is_waiting = async || {
             let log = cluster.nodes[owner].log();
-            log.contains("running calls finish before").then_some(())
+            log.contains("waiting for the running calls").then_some(())
         };
         eventually("the node waits for the call", SETTLED_WITHIN, is_waiting).await;
         let (new, ()) = tokio::join!(call(other, "act"), async { gate.open() });
