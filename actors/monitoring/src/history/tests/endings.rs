@@ -72,7 +72,12 @@ async fn every_code_is_counted_and_raises_the_warning_of_its_fault() {
 
         let is_own = |found: &&Attention| found.warning.subject == name;
         let own: Vec<&Attention> = warnings.iter().filter(is_own).collect();
-        let Some(fault) = fault(CallRecordOutcome::Refused, Some(entry.code)) else {
+        // These calls took no time, and a caller that gives up at once accuses no tool.
+        let accused = match entry.code {
+            Code::CallCancelled => None,
+            code => fault(CallRecordOutcome::Refused, Some(code)),
+        };
+        let Some(fault) = accused else {
             assert!(own.is_empty(), "{own:?}");
             continue;
         };
